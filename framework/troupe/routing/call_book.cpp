@@ -83,7 +83,7 @@ bool call_book::awaits_home(const call_state& call, time_point now, actions& out
   if (!home) return false;
   node_state& owner = *links_.find(service.replicas.node_of(*home));
   if (service.windowed) links_.windows().reach_out(owner, now, out);
-  return owner.link == link_state::dialing && owner.broken_why.empty();
+  return owner.is_dialled_first();
 }
 
 call_book::launched call_book::try_fresh(call_state& call, time_point now, actions& out) {

@@ -28,14 +28,14 @@ void call_book::seek_owner(call_state& call, time_point now, actions& out) {
   if (owner != nullptr && owner->status == node_status::draining && call.excused == 0) owner = nullptr;
   if (owner != nullptr && owner->find(call.spec.service) != nullptr && !owner->silent) {
     if (service.windowed) links_.windows().reach_out(*owner, now, out);
-    const bool is_first_dial = owner->link == link_state::dialing && owner->broken_why.empty();
-    if (owner->congested || (is_first_dial && now < call.began + settings_.affinity_patience)) {
+    if (owner->congested || (owner->is_dialled_first() && now < call.began + settings_.affinity_patience)) {
       park(call, now, out);
       if (call.phase == phase::parked) call.wake = now + settings_.affinity_patience, arm(call);
       return;
     }
     picked = service.replicas.pick(*service.policy, {.group = call.group(), .only = owner->self.node},
                                    random_, now);
+    if (picked) picked->candidates = 0;  // there was no choice
   }
   if (!picked) picked = pick_informant(call, service, random_, now);
   if (!picked) return park(call, now, out);

@@ -82,6 +82,8 @@ struct node_state {
   }
 
   bool takes_calls() const { return link == link_state::up && !congested; }
+  /// Then a call that belongs there waits a moment: nothing speaks against it yet.
+  bool is_dialled_first() const { return link == link_state::dialing && broken_why.empty(); }
 };
 
 class node_table {

@@ -22,7 +22,7 @@ std::string recent_call::why_chosen(std::size_t attempt) const {
   const remembered_attempt& tried = tries[attempt];
   if (pinned) return "the call was pinned to it";
   if (policy == rpc::owner_policy)
-    return tried.candidates == 1 ? "taken for the key's owner" : "asked who the owner is";
+    return tried.candidates == 0 ? "taken for the key's owner" : "asked who the owner is";
   if (tried.candidates == 1) return "nobody else could take it";
   if (tried.candidates == 0) return "by " + policy;
   const std::string many = std::to_string(tried.candidates);

@@ -107,10 +107,12 @@ balance::explanation service_table::explain(service_ref service, std::uint32_t m
     told.policy = rpc::owner_policy;
     told.is_default = false;
     const std::uint64_t first = key.value_or(0), keys = key ? 1 : ownership::shard_count;
-    for (std::uint64_t i = 0; i < keys; ++i)
+    owner_hints hints = *state.owners;  // who looks on changes no choice
+    for (std::uint64_t i = 0; i < keys; ++i) {
+      const node_id owner = hints.of(first + i, state.replicas);
       for (balance::candidate& each : told.candidates)
-        if (each.node == state.owners->of(first + i, state.replicas))
-          each.next += 1 / static_cast<double>(keys);
+        if (each.node == owner) each.next += 1 / static_cast<double>(keys);
+    }
     return told;
   }
   // Of its own, so that who looks on changes no choice.
