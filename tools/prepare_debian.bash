@@ -13,7 +13,7 @@ troupe_build=$troupe_root/build/release
 packages=(
   cmake ninja-build g++ pkg-config ccache python3
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
-  libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libxxhash-dev libssl-dev openssl
+  libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
   prometheus-cpp-dev libsqlite3-dev libpq-dev
 )
 

@@ -78,6 +78,7 @@ function libraries_of(path) {
   if (path ~ /^CLI\//) return "cli"
   if (path ~ /^toml[+][+]\//) return "toml"
   if (path ~ /^nlohmann\//) return "json"
+  if (path ~ /^tsl\//) return "tsl"
   if (path ~ /^prometheus\//) return "prometheus"
   if (path == "sqlite3.h") return "sqlite"
   if (path == "libpq-fe.h") return "postgres"

@@ -22,4 +22,5 @@ troupe_add_room(virtual_actors
     records.cpp
     steward.cpp
   LINKS troupe::service troupe::storage troupe::ownership troupe::actor troupe::wire troupe::base troupe::idl
-    CapnProto::capnp)
+    CapnProto::capnp
+  PRIVATE_LINKS $<BUILD_INTERFACE:tsl::robin_map>)

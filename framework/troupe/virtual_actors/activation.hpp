@@ -30,6 +30,8 @@ class activation final : public actor_home {
   std::size_t state_bytes() const { return record_.bytes().size(); }
   /// Null until it is activated.
   virtual_actor* object() const { return object_.get(); }
+  /// Has the processor fetch what a turn will read.
+  void prefetch() const;
 
   // --- In a turn ---------------------------------------------------------------------------------------
 

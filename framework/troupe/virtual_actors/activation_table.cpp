@@ -1,25 +1,51 @@
+#include <tsl/robin_set.h>
+
 #include <troupe/virtual_actors/activation_table.hpp>
 
 namespace troupe::virtual_actors {
 
+namespace {
+
+std::string_view key_of(std::string_view key) { return key; }
+std::string_view key_of(const activation_ptr& of) { return of->key().text; }
+
+struct key_hash {
+  std::size_t operator()(const auto& of) const { return std::hash<std::string_view>()(key_of(of)); }
+};
+struct same_key {
+  using is_transparent = void;
+  bool operator()(const auto& one, const auto& other) const { return key_of(one) == key_of(other); }
+};
+
+}  // namespace
+
+/// Open addressing, with the hashes in the slots.
+struct activation_table::by_key
+    : tsl::robin_set<activation_ptr, key_hash, same_key, std::allocator<activation_ptr>, true> {};
+
 activation_table::activation_table(const setting& in, totals& counted)
     : in_(in), counted_(counted), shards_(in.shards) {}
 
+activation_table::~activation_table() = default;
+
+bool activation_table::has_any(ownership::shard in) const { return !shards_[in].empty(); }
+
 activation_ptr activation_table::find(ownership::shard in, std::string_view key) const {
   const auto found = shards_[in].find(key);
-  return found != shards_[in].end() ? found->second : nullptr;
+  if (found == shards_[in].end()) return nullptr;
+  (*found)->prefetch();
+  return *found;
 }
 
 std::vector<activation_ptr> activation_table::all_of(ownership::shard which) const {
-  std::vector<activation_ptr> all;
-  for (const auto& [key, each] : shards_[which]) all.push_back(each);
-  return all;
+  return {shards_[which].begin(), shards_[which].end()};
 }
 
 activation_ptr activation_table::add(const actor_key& key, ownership::shard in, ownership::term during,
                                      time_point now) {
   auto made = std::make_shared<activation>(in_, counted_, key, in, during);
-  shards_[in].emplace(made->key().text, made);
+  shards_[in].insert(made);
+  order_by_use();
   made->notes.by_use = by_use_.insert(by_use_.end(), made.get());
   made->notes.used = now;
   ++counted_.live;
@@ -27,9 +53,17 @@ activation_ptr activation_table::add(const actor_key& key, ownership::shard in, 
 }
 
 void activation_table::note_call(activation& of, time_point now) {
+  constexpr std::size_t moved_together = 64;
   ++of.notes.calls;
   of.notes.used = now;
-  by_use_.splice(by_use_.end(), by_use_, of.notes.by_use);
+  called_.push_back(of.notes.by_use);
+  if (called_.size() == moved_together) order_by_use();
+}
+
+void activation_table::order_by_use() {
+  for (const auto each : called_) __builtin_prefetch(&*each);
+  for (const auto each : called_) by_use_.splice(by_use_.end(), by_use_, each);
+  called_.clear();
 }
 
 void activation_table::update(activation& which, time_point alarm) {
@@ -43,6 +77,7 @@ void activation_table::update(activation& which, time_point alarm) {
 
 void activation_table::unlist(activation& which) {
   if (!std::exchange(which.notes.is_listed, false)) return;
+  order_by_use();
   by_use_.erase(which.notes.by_use);
   set_alarm(which, never);
   --counted_.live;
@@ -52,10 +87,11 @@ void activation_table::unlist(activation& which) {
 void activation_table::remove(const activation_ptr& which) {
   unlist(*which);
   which->notes.waiting.wake_all();
-  if (find(which->shard(), which->key().text) == which) shards_[which->shard()].erase(which->key().text);
+  if (find(which->shard(), which->key().text) == which) shards_[which->shard()].erase(which);
 }
 
-activation_ptr activation_table::next_to_leave(time_point now) const {
+activation_ptr activation_table::next_to_leave(time_point now) {
+  order_by_use();
   const bool is_full = counted_.live > in_.options.live_max || counted_.bytes > in_.options.bytes_max;
   for (const auto* const each : by_use_) {
     if (!is_full && now - each->notes.used < in_.options.idle) break;

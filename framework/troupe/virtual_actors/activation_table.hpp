@@ -1,12 +1,14 @@
 // The activations of one service on one node: by shard and key, by their last call, and by their next alarm.
 // A table for each shard, so that none is large when it grows.
+//
+// Of a million, hardly any is in the processor's cache, and each wait for memory costs a tenth of a call. So
+// a call follows few pointers one after the other, and what can be fetched side by side is.
 #pragma once
 
 #include <list>
 #include <memory>
 #include <set>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -21,11 +23,12 @@ class activation_table {
  public:
   /// Both must outlive it.
   activation_table(const setting& in, totals& counted);
+  ~activation_table();
 
   /// Null where there is none.
   activation_ptr find(ownership::shard in, std::string_view key) const;
   std::vector<activation_ptr> all_of(ownership::shard which) const;
-  bool has_any(ownership::shard in) const { return !shards_[in].empty(); }
+  bool has_any(ownership::shard in) const;
 
   /// REQUIRES: there is none of that key.
   activation_ptr add(const actor_key& key, ownership::shard in, ownership::term during, time_point now);
@@ -38,7 +41,7 @@ class activation_table {
   void remove(const activation_ptr& which);
 
   /// The idlest without a turn, where it is idle or there are too many; else null.
-  activation_ptr next_to_leave(time_point now) const;
+  activation_ptr next_to_leave(time_point now);
   time_point next_alarm() const { return alarms_.empty() ? never : alarms_.begin()->first; }
   /// The one of that alarm, which it has no more. REQUIRES: there is one.
   activation& take_alarm();
@@ -51,12 +54,16 @@ class activation_table {
     }
   };
 
+  struct by_key;
+
+  void order_by_use();
   void set_alarm(activation& of, time_point at);
 
   const setting& in_;
   totals& counted_;
-  std::vector<std::unordered_map<std::string_view, activation_ptr>> shards_;
-  std::list<activation*> by_use_;  // the idlest first
+  std::vector<by_key> shards_;
+  std::list<activation*> by_use_;                         // the idlest first
+  std::vector<std::list<activation*>::iterator> called_;  // and not yet moved to its end
   std::set<std::pair<time_point, activation*>, earlier> alarms_;
 };
 
