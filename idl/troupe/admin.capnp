@@ -96,6 +96,11 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
 
   inspect @20 (service :Text, key :Text) -> (json :Text) $Troupe.safety(readOnly) $Troupe.allow(.orders);
   # Its state, as it was saved last. NOT_FOUND where there is none.
+
+  faultLinks @21 (from :Text, delayMicros :UInt64, dropPercent :UInt8) -> (members :List(Text))
+      $Troupe.safety(idempotent) $Troupe.allow(.orders);
+  # Delays or drops what comes to this node from the members whose names match `from` now, "web-*"; zeros end it.
+  # NOT_FOUND where there are none. Refused as `fault` is.
 }
 
 struct Seed {

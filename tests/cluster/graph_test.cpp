@@ -37,3 +37,16 @@ TEST_CASE("a slow service at the last level is found from the first") {
   const auto told = at.succeeds("explain " + charge.at("name").get<std::string>()).out;
   CHECK_MESSAGE(has(told, "shop.Cart.checkout by gateway-1"), told);
 }
+
+TEST_CASE("a fault of the ways between two services is met by their calls, until it is ended") {
+  const desk at;
+  at.succeeds("up " + at.shop());
+  const std::string reserve = R"(call shop.Inventory.reserve '{"orderId": "1"}')";
+  for (const std::string node : {"office-1", "office-2"})
+    CHECK(has(at.succeeds("fault " + node + " --delay 2s --from 'inventory-*'").out, "inventory-1"));
+  CHECK(has(at.troupe(reserve).err, "shop.Inventory.reserve"));
+  at.succeeds("call shop.Catalog.quote --timeout 10s {}");
+  for (const std::string node : {"office-1", "office-2"}) at.succeeds("fault " + node);
+  at.succeeds(reserve + " --timeout 10s");
+  CHECK(has(at.troupe("fault office-1 --drop 20 --from nobody").err, "no other member called nobody"));
+}

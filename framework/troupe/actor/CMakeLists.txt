@@ -1,6 +1,7 @@
 # What the actors stand on: threads, inboxes, turn queues, the clock.
 troupe_add_room(actor
   HEADERS
+    blocking.hpp
     bound_actor.hpp
     brief_mutex.hpp
     clock.hpp

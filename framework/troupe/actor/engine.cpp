@@ -6,6 +6,7 @@
 #include <caf/logger.hpp>
 #include <caf/scoped_actor.hpp>
 
+#include <troupe/actor/blocking.hpp>
 #include <troupe/actor/engine.hpp>
 #include <troupe/base/result.hpp>
 
@@ -25,31 +26,44 @@ thread_local last_local watched;
 }  // namespace
 
 engine::engine(std::size_t pool_threads) {
+  auto* const lent = transport::kernel::here().lend_loop();
+  loop_ = std::make_unique<transport::event_loop>(lent != nullptr ? *lent : start_system(pool_threads));
+  workers_ = std::make_unique<worker_watch>(system());
+  let_go();
+}
+
+transport::loop_backend& engine::start_system(std::size_t pool_threads) {
   watched.keep();
-  config_.load<caf::io::middleman, transport::loop_backend>();
+  config_ = std::make_unique<caf::actor_system_config>();
+  config_->load<caf::io::middleman, transport::loop_backend>();
   // Stealing polls: 60 to 130 us for a round trip between actors, against 8 to 9 us with sharing.
-  config_.set("scheduler.policy", caf::atom("sharing"));
-  config_.set("scheduler.max-threads", pool_threads);
+  config_->set("scheduler.policy", caf::atom("sharing"));
+  config_->set("scheduler.max-threads", pool_threads);
   // CAF's own remote actors are not used: no threads for them.
-  config_.set("middleman.workers", std::size_t{0});
-  config_.set("middleman.attach-utility-actors", true);
-  system_ = std::make_unique<caf::actor_system>(config_);
+  config_->set("middleman.workers", std::size_t{0});
+  config_->set("middleman.attach-utility-actors", true);
+  system_ = std::make_unique<caf::actor_system>(*config_);
   auto* backend = dynamic_cast<transport::loop_backend*>(&system_->middleman().backend());
   TROUPE_INVARIANT(backend != nullptr);
-  loop_ = std::make_unique<transport::event_loop>(*backend);
-  workers_ = std::make_unique<worker_watch>(*system_);
-  let_go();
+  return *backend;
 }
 
 void engine::let_go() { caf::logger::set_current_actor_system(nullptr); }
 
 void engine::wait_for_end(const std::vector<caf::actor>& actors) {
-  caf::scoped_actor(*system_)->wait_for(actors);
+  if (has_threads()) {
+    caf::scoped_actor(*system_)->wait_for(actors);
+  } else {
+    // They have ended by their last turns, but what they have left to the loop still needs it.
+    std::promise<void> idle;
+    loop_->post([&idle] { idle.set_value(); });
+    block_on(idle.get_future());
+  }
   let_go();
 }
 
 void engine::run_on_pool(std::function<void()> work) {
-  system_->spawn([work = std::move(work)] { work(); });
+  system().spawn([work = std::move(work)] { work(); });
 }
 
 engine::~engine() {

@@ -31,13 +31,17 @@ class engine {
   /// Runs it on one of the pool's threads. It must not block, and its exceptions go nowhere.
   void run_on_pool(std::function<void()> work);
 
-  caf::actor_system& system() { return *system_; }
+  /// False in a simulation, where all of a node runs on its event loop.
+  bool has_threads() const { return system_ != nullptr; }
+  caf::actor_system& system() { return loop_->backend().system(); }
   transport::event_loop& loop() { return *loop_; }
   caf::execution_unit* loop_unit() { return &loop_->backend(); }
   worker_watch& workers() { return *workers_; }
 
  private:
-  caf::actor_system_config config_;
+  transport::loop_backend& start_system(std::size_t pool_threads);
+
+  std::unique_ptr<caf::actor_system_config> config_;
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<transport::event_loop> loop_;
   std::unique_ptr<worker_watch> workers_;

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 #include <variant>
 
 #include <troupe/actor/inbox.hpp>
@@ -43,6 +44,16 @@ class turn_queue {
   /// Runs `what` in a turn of the actor, or never if it is gone.
   void post(std::function<void()> what) { inbox_.post(std::move(what)); }
   inbox<item>& items() { return inbox_; }
+
+  /// Takes the turn of an item that is no request.
+  static void go_on(item& what) {
+    if (auto* const call = std::get_if<std::shared_ptr<returned_call>>(&what)) {
+      auto& returned = **call;
+      returned.resume(std::move(*call));
+    } else {
+      std::exchange(std::get<std::function<void()>>(what), nullptr)();
+    }
+  }
 
   /// Runs `work` on the node's pool. Before the actor begins, `offers_pool` says how; without it, it runs
   /// here.

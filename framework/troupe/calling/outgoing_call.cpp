@@ -2,6 +2,7 @@
 
 #include <troupe/calling/incoming_stream.hpp>
 #include <troupe/calling/outgoing_call.hpp>
+#include <troupe/transport/kernel.hpp>
 
 namespace troupe::calling {
 
@@ -93,6 +94,9 @@ void outgoing_call::resume(std::shared_ptr<actor::returned_call> self) {
     resumed(std::static_pointer_cast<outgoing_call>(std::move(self)));
 }
 
-void outgoing_call::wait() const { finished_.wait(false, std::memory_order_acquire); }
+void outgoing_call::wait() const {
+  transport::kernel::here().before_blocking([this] { return finished_.load(); });
+  finished_.wait(false, std::memory_order_acquire);
+}
 
 }  // namespace troupe::calling

@@ -16,6 +16,7 @@ set_source_files_properties("${generated_root}/troupe/admin.troupe.cpp" PROPERTI
 
 troupe_add_room(node
   HEADERS
+    backstage.hpp
     node.hpp
     options.hpp
     program_options.hpp
@@ -23,6 +24,7 @@ troupe_add_room(node
     admin_actors.cpp
     admin_records.cpp
     admin_service.cpp
+    backstage.cpp
     body.cpp
     call_lines.cpp
     certificate_watch.cpp

@@ -6,11 +6,13 @@
 #include <unistd.h>
 
 #include <troupe/actor/clock.hpp>
+#include <troupe/base/matches.hpp>
 #include <troupe/node/admin_records.hpp>
 #include <troupe/node/admin_service.hpp>
 #include <troupe/reflection/schema_nodes.hpp>
 #include <troupe/service/inquiry.hpp>
 #include <troupe/serving/caller.hpp>
+#include <troupe/transport/faulty_ways.hpp>
 #include <troupe/wire/text.hpp>
 
 namespace troupe {
@@ -21,6 +23,10 @@ using wire::text_of;
 
 constexpr std::uint32_t calls_max = 1000;  // in one answer
 constexpr auto looks_again_after = std::chrono::milliseconds(100);
+
+duration fault_delay(std::uint64_t micros) {
+  return std::chrono::microseconds(std::min(micros, to_micros(1min)));
+}
 
 }  // namespace
 
@@ -243,26 +249,51 @@ task<> admin_service::links(context&, LinksParams::Reader, LinksResults::Builder
   write_links(results, in, out, gossip);
 }
 
+bool admin_service::may_fault(context& ctx, const char* method) {
+  if (!may_order(ctx, method)) return false;
+  if (of_.options.faults == fault_injection::allowed) return true;
+  ctx.fail(code::failed_precondition,
+           "node " + of_.shared->name + " does not allow faults: start it with --allow-faults true");
+  return false;
+}
+
 task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResults::Builder) {
-  if (!may_order(ctx, "fault")) co_return;
-  if (of_.options.faults == fault_injection::refused)
-    co_return ctx.fail(
-        code::failed_precondition,
-        "node " + of_.shared->name + " does not allow faults: start it with --allow-faults true");
+  if (!may_fault(ctx, "fault")) co_return;
   if (params.getFailPercent() + params.getRefusePercent() > 100)
     co_return ctx.fail(code::invalid_argument, "failPercent and refusePercent are 0 to 100 together");
   if (text_of(params.getService()) == descriptor().service)
     co_return ctx.fail(code::invalid_argument,
                        "a fault of " + text_of(params.getService()) + " could not be told to end again");
-  const admission::injected_fault fault{
-      .delay = std::chrono::microseconds(std::min<std::uint64_t>(params.getDelayMicros(), 60'000'000)),
-      .refuse_percent = params.getRefusePercent(),
-      .fail_percent = params.getFailPercent()};
+  const admission::injected_fault fault{.delay = fault_delay(params.getDelayMicros()),
+                                        .refuse_percent = params.getRefusePercent(),
+                                        .fail_percent = params.getFailPercent()};
   auto asked = ask<result<void>>([this, fault, service = text_of(params.getService())](auto take) {
     of_.server().set_fault(service, fault, std::move(take));
   });
   const auto applied = co_await asked;
   if (!applied) ctx.fail(applied.error());
+}
+
+task<> admin_service::faultLinks(context& ctx, FaultLinksParams::Reader params,
+                                 FaultLinksResults::Builder results) {
+  if (!may_fault(ctx, "faultLinks")) co_return;
+  const auto names = text_of(params.getFrom());
+  const transport::link_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
+  auto& loop = of_.shared->engine.loop();
+  if (fault == transport::link_fault{}) co_return loop.post([&loop, names] { loop.faults().end(names); });
+  auto seen = co_await ask<gossip::gossip_actor::report>(
+      [this](auto take) { of_.gossip().inspect(std::move(take)); });
+  std::erase_if(seen.members, [&](const auto& each) {
+    return each.name == of_.shared->name || !matches(names, each.name);
+  });
+  if (seen.members.empty())
+    co_return ctx.fail(code::not_found, "node " + of_.shared->name + " knows no other member called " +
+                                            names + ": see troupe members");
+  auto told = results.initMembers(static_cast<capnp::uint>(seen.members.size()));
+  for (capnp::uint i = 0; i < told.size(); ++i) {
+    loop.post([&loop, from = seen.members[i], fault] { loop.faults().set(from.name, from.address, fault); });
+    told.set(i, seen.members[i].name);
+  }
 }
 
 task<> admin_service::drain(context& ctx, DrainParams::Reader params, DrainResults::Builder) {

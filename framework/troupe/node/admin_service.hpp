@@ -19,6 +19,8 @@ class admin_service final : public admin::AdminService {
   task<> explain(context& ctx, ExplainParams::Reader params, ExplainResults::Builder results) override;
   task<> links(context& ctx, LinksParams::Reader params, LinksResults::Builder results) override;
   task<> fault(context& ctx, FaultParams::Reader params, FaultResults::Builder results) override;
+  task<> faultLinks(context& ctx, FaultLinksParams::Reader params,
+                    FaultLinksResults::Builder results) override;
   task<> drain(context& ctx, DrainParams::Reader params, DrainResults::Builder results) override;
   task<> policy(context& ctx, PolicyParams::Reader params, PolicyResults::Builder results) override;
   task<> explainCall(context& ctx, ExplainCallParams::Reader params,
@@ -39,6 +41,8 @@ class admin_service final : public admin::AdminService {
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
 
  private:
+  /// Else the request has failed.
+  bool may_fault(context& ctx, const char* method);
   /// Where the service of its name has virtual actors.
   void write_totals(admin::ServiceInfo::Builder of) const;
   void write_calls(capnp::List<admin::RecentCall>::Builder to,

@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include <troupe/actor/blocking.hpp>
+
 namespace troupe {
 
 /// `ask` is given a function that takes the answer, once, from any thread.
@@ -13,7 +15,13 @@ Answer ask_actor(Ask ask) {
   auto promise = std::make_shared<std::promise<Answer>>();
   auto future = promise->get_future();
   ask([promise](Answer answer) { promise->set_value(std::move(answer)); });
-  return future.get();
+  return actor::block_on(std::move(future));
+}
+
+/// The same where the answer is only that it is done.
+template <class Ask>
+void wait_for_actor(Ask ask) {
+  ask_actor<bool>([&](auto answer) { ask([answer] { answer(true); }); });
 }
 
 }  // namespace troupe

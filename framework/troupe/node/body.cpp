@@ -55,8 +55,8 @@ void show_large_memory() {
 }
 
 std::shared_ptr<spdlog::logger> make_log(const node_options& options) {
-  auto log =
-      std::make_shared<spdlog::logger>(options.name, std::make_shared<stderr_sink>(options.log.format));
+  auto log = std::make_shared<spdlog::logger>(
+      options.name, options.log.sink ? options.log.sink : std::make_shared<stderr_sink>(options.log.format));
   log->set_level(spdlog::level::from_str(options.log.level));
   return log;
 }
@@ -117,7 +117,7 @@ node::body::body(node_options wanted) : options(std::move(wanted)), started_(act
   auto rules = read_rules(options.trust, own->has_value());
   if (!rules) throw start_error(rules.error());
   access_ = std::move(*rules);
-  auto sockets = transport::listen_on(parse_endpoint(options.listen).value());
+  auto sockets = transport::kernel::here().listen(parse_endpoint(options.listen).value());
   if (!sockets) throw start_error(sockets.error());
   auto ports = listen_for_http(options.gateway);
   auto address = sockets->bound;
@@ -414,17 +414,22 @@ void node::body::ask_to_stop(const std::string& why) {
   if (told) told(why);
 }
 
-std::size_t node::body::stop() {
+std::size_t node::body::stop(ends how) {
   std::size_t left = 0;
   // Whoever comes second waits for the end, too: it may be about to destroy the node.
   std::call_once(stopping_, [&] {
     stopped_ = true;
-    left = end_all();
+    if (how == ends::gracefully)
+      left = take_leave();
+    else
+      server().hang_up();
+    if (how == ends::abruptly && gateway_) gateway_->stop(0s);
+    end_all();
   });
   return left;
 }
 
-std::size_t node::body::end_all() {
+std::size_t node::body::take_leave() {
   shared->log->info("node {} stops", shared->name);
   gossip().set_mode(membership::mode::draining);
   if (gateway_) gateway_->stop(options.drain_limit);
@@ -438,17 +443,19 @@ std::size_t node::body::end_all() {
     shared->log->warn("{} requests were still under way after {}", left,
                       format_duration(options.drain_limit));
   actors.linger();
-  const auto done = [](auto begin) { ask_actor<bool>([&](auto ended) { begin([ended] { ended(true); }); }); };
-  done([this](auto ended) { gossip().leave(std::move(ended)); });
+  wait_for_actor([this](auto ended) { gossip().leave(std::move(ended)); });
+  return left;
+}
+
+void node::body::end_all() {
   // Services first: what they still wait for comes back through the router, which must be there.
-  done([this](auto ended) { server().stop(std::move(ended)); });
-  done([this](auto ended) { gossip().stop(std::move(ended)); });
-  done([this](auto ended) { router().stop(std::move(ended)); });
-  if (certificate_) done([this](auto ended) { certificate_->stop(std::move(ended)); });
+  wait_for_actor([this](auto ended) { server().stop(std::move(ended)); });
+  wait_for_actor([this](auto ended) { gossip().stop(std::move(ended)); });
+  wait_for_actor([this](auto ended) { router().stop(std::move(ended)); });
+  if (certificate_) wait_for_actor([this](auto ended) { certificate_->stop(std::move(ended)); });
   engine_->wait_for_end({server_, gossip_, router_});
   server_ = gossip_ = router_ = nullptr;
   engine_.reset();
-  return left;
 }
 
 node::body::~body() { (void)stop(); }

@@ -33,7 +33,8 @@ class node::body {
   result<void> host(const interface_descriptor& interface, const hosting& wanted,
                     std::function<std::unique_ptr<service>()> make);
   void ready();
-  std::size_t stop();
+  enum class ends : bool { gracefully, abruptly };
+  std::size_t stop(ends how = ends::gracefully);
   bool stopped() const { return stopped_; }
   void ask_to_stop(const std::string& why);
 
@@ -70,7 +71,9 @@ class node::body {
 
  private:
   void doubt_rules() const;
-  std::size_t end_all();
+  /// Gives the number of requests that are still under way.
+  std::size_t take_leave();
+  void end_all();
   void spawn_actors(transport::listening_sockets sockets, crypto::ring keys);
   void let_intercept();
   gateway::own_node seen_by_gateway();

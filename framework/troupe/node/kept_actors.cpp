@@ -1,13 +1,13 @@
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 #include <fstream>
-#include <future>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include <unistd.h>
 
+#include <troupe/actor/blocking.hpp>
 #include <troupe/actor/clock.hpp>
 #include <troupe/actor/complaints.hpp>
 #include <troupe/node/body.hpp>
@@ -108,24 +108,19 @@ std::shared_ptr<virtual_actors::keeper_port> kept_actors::find(std::string_view 
 }
 
 bool kept_actors::hand_over(duration limit) const {
-  const auto end = actor::now() + limit;
-  std::vector<std::future<void>> leaving;
+  const auto leaving = std::make_shared<std::atomic<std::size_t>>();
   {
     const std::lock_guard lock(mutex_);
-    for (const auto& [name, port] : ports_) {
-      const auto left = std::make_shared<std::promise<void>>();
-      leaving.push_back(left->get_future());
-      port->post([left](virtual_actors::keeper& all) { all.leave([left] { left->set_value(); }); });
-    }
+    *leaving = ports_.size();
+    for (const auto& [name, port] : ports_)
+      port->post([leaving](virtual_actors::keeper& all) { all.leave([leaving] { --*leaving; }); });
   }
-  return std::all_of(leaving.begin(), leaving.end(), [&](const auto& each) {
-    return each.wait_for(end - actor::now()) == std::future_status::ready;
-  });
+  return actor::poll_until([&] { return *leaving == 0; }, limit);
 }
 
 void kept_actors::linger() const {
   if (const std::lock_guard lock(mutex_); ports_.empty()) return;
-  std::this_thread::sleep_for(retry::options{}.return_max + 100ms);
+  actor::sleep_for(retry::options{}.return_max + 100ms);
 }
 
 }  // namespace troupe

@@ -1,6 +1,5 @@
 #include <chrono>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include <troupe/actor/clock.hpp>
@@ -53,7 +52,7 @@ node node::join(const std::string& seed, node_options options) {
       throw start_error({code::unavailable, "nobody has answered at " + seed + " for " +
                                                 format_duration(join_within) +
                                                 ": check the address, and that the node runs"});
-    std::this_thread::sleep_for(join_poll);
+    actor::sleep_for(join_poll);
   }
   joined.ready();
   return joined;

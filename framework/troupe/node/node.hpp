@@ -166,6 +166,7 @@ class node {
 
  private:
   friend class program_run;
+  friend class backstage;
 
   void host_made(const interface_descriptor& interface, const hosting& how,
                  std::function<std::unique_ptr<service>()> make);

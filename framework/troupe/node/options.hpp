@@ -54,6 +54,8 @@ enum class log_format : std::uint8_t { text, json };
 struct log_options {
   std::string level = "info";
   log_format format = log_format::text;
+  /// Where lines go, in its own format; null: to stderr. It is told from any thread, and must not block.
+  spdlog::sink_ptr sink;
 };
 
 struct node_options {

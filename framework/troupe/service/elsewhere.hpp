@@ -15,11 +15,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
+#include <troupe/actor/blocking.hpp>
 #include <troupe/actor/turn_queue.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/service/resumption.hpp>
@@ -160,7 +160,7 @@ template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {
   static_assert(internal::survives_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
   return internal::elsewhere(internal::bound(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
-                             [](auto run) { std::thread(std::move(run)).detach(); });
+                             actor::run_on_thread);
 }
 
 /// The same on the node's pool, whose threads are few (the option pool_threads): it must not block. The node

@@ -18,6 +18,7 @@
 
 #include <capnp/any.h>
 
+#include <troupe/actor/blocking.hpp>
 #include <troupe/actor/turn_queue.hpp>
 #include <troupe/calling/incoming_stream.hpp>
 #include <troupe/service/application_error.hpp>
@@ -68,9 +69,10 @@ namespace internal {
 template <class Stream>
 void block_until_ready(Stream& which) {
   refuse_to_block(*which.port(), "co_await it");
-  std::promise<void> ready;
-  which.when_ready([&ready] { ready.set_value(); });
-  ready.get_future().wait();
+  const auto ready = std::make_shared<std::promise<void>>();
+  auto told = ready->get_future();
+  which.when_ready([ready] { ready->set_value(); });
+  actor::block_on(std::move(told));
 }
 
 /// Waits until a reader of a stream has a message, or knows that there are no more.

@@ -95,7 +95,7 @@ void ingress::close(const std::string& why) {
   std::vector<transport::link*> open;
   for (auto& [number, peer] : links_) open.push_back(peer.connection.get());
   for (auto* connection : open) connection->close(why);
-  for (auto& each : doors_) loop_.dispose(std::move(each));
+  for (auto& each : std::exchange(doors_, {})) loop_.dispose(std::move(each));
 }
 
 void ingress::accept(transport::owned_fd fd, endpoint from) {
@@ -303,6 +303,7 @@ result<void> ingress::read_hello(link_number number, inbound& peer, const wire::
   peer.who.features = *agreed;
   strangers_.remove(number, peer.from);
   connection.introduced(*agreed);
+  connection.peer_name = hello->name;
   shared_.log->debug("link {} from {} at {} with {}", number, hello->name, to_string(peer.from),
                      to_string(*agreed));
   connection.send(wire::short_frame(wire::welcome_of(own)), when_full::append);

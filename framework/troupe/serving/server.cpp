@@ -99,6 +99,13 @@ void server::note_drained() {
   if (idle_ && desk_.drained(actor::now())) std::exchange(idle_, nullptr)(desk_.in_flight());
 }
 
+void server::hang_up() {
+  post([this] {
+    ingress_.stop_accepting();
+    ingress_.close("the node is stopping");
+  });
+}
+
 void server::stop(std::function<void()> ended) {
   post([this, ended = std::move(ended)]() mutable {
     ended_ = std::move(ended);

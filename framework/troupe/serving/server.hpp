@@ -63,6 +63,8 @@ class server final : public actor::bound_actor {
   void drain(std::string why, duration limit, std::function<void(std::size_t)> idle);
   /// Ends services, links and itself; `ended` runs when nothing of it is left but the actor.
   void stop(std::function<void()> ended);
+  /// Before `stop`: closes all links, so that what is under way gets no answer.
+  void hang_up();
 
   struct report {
     std::vector<service_report> services;

@@ -74,12 +74,7 @@ time_point service_actor::go_on(actor::turn_queue::item& what, time_point now) {
   if (std::holds_alternative<queued_request>(what)) return now;
   gauges_.times.resumed(now);
   try {
-    if (auto* const call = std::get_if<std::shared_ptr<actor::returned_call>>(&what)) {
-      auto& returned = **call;
-      returned.resume(std::move(*call));
-    } else {
-      std::exchange(std::get<std::function<void()>>(what), nullptr)();
-    }
+    actor::turn_queue::go_on(what);
   } catch (...) {
     handler_->caught();
   }

@@ -34,13 +34,14 @@ void supervisor::host(service_spec what, std::function<void(result<void>)> ready
 
 /// The first one alone, at first: a service that cannot be constructed is found out by it.
 void supervisor::launch(hosted_service& service, service_instance& one) {
+  const auto runs_on = shared_.engine.has_threads() ? service.spec.how.runs_on : placement::event_loop;
   auto* unit = shared_.engine.loop_unit();
   transport::event_loop* flushed = &shared_.engine.loop();
-  if (service.spec.how.runs_on != placement::event_loop) {
+  if (runs_on != placement::event_loop) {
     unit = nullptr;
     flushed = nullptr;
   }
-  if (service.spec.how.runs_on == placement::thread) {
+  if (runs_on == placement::thread) {
     if (!one.thread)
       one.thread = std::make_unique<actor::dedicated_thread>(by_.system(), shared_.engine.workers());
     unit = one.thread.get();

@@ -6,8 +6,11 @@ troupe_add_room(transport
     connector.hpp
     datagram_socket.hpp
     event_loop.hpp
+    faulty_ways.hpp
     keep_alive.hpp
+    kernel.hpp
     link.hpp
+    link_fault.hpp
     link_limits.hpp
     listener.hpp
     loop_backend.hpp
@@ -18,11 +21,14 @@ troupe_add_room(transport
     timer.hpp
     tls.hpp
     tls_connection.hpp
+    watched_fd.hpp
   SOURCES
     connector.cpp
     datagram_socket.cpp
     event_loop.cpp
+    faulty_ways.cpp
     keep_alive.cpp
+    kernel.cpp
     link.cpp
     link_limits.cpp
     listener.cpp

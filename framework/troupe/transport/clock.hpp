@@ -1,17 +1,11 @@
-// The monotonic clock, as this machine tells it: the one place where it is read.
+// The monotonic clock, as this machine tells it.
 #pragma once
 
-#include <ctime>
-
 #include <troupe/base/time.hpp>
+#include <troupe/transport/kernel.hpp>
 
 namespace troupe::transport {
 
-/// CLOCK_MONOTONIC.
-inline time_point now() {
-  timespec reading{};
-  clock_gettime(CLOCK_MONOTONIC, &reading);
-  return time_point(std::chrono::seconds(reading.tv_sec) + std::chrono::nanoseconds(reading.tv_nsec));
-}
+inline time_point now() { return kernel::here().now(); }
 
 }  // namespace troupe::transport

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include <troupe/transport/connector.hpp>
+#include <troupe/transport/kernel.hpp>
 #include <troupe/transport/near_socket.hpp>
-#include <troupe/transport/tcp_connection.hpp>
 
 namespace troupe::transport {
 
@@ -13,7 +13,7 @@ connector::connector(event_loop& loop, const link_limits& limits, connection_fac
 result<std::unique_ptr<link>> connector::dial(const endpoint& to, link::owner& told) const {
   if (limits_.nearby)
     if (auto near = connect_nearby(to)) return make_link(std::move(*near), side::dialling, to, told);
-  auto connecting = begin_connect(to);
+  auto connecting = kernel::here().connect(to);
   if (!connecting) return connecting.error();
   return make_link(std::move(*connecting), side::dialling, to, told);
 }
@@ -23,10 +23,7 @@ std::unique_ptr<link> connector::adopt(owned_fd fd, const endpoint& from, link::
 }
 
 std::unique_ptr<connection> connector::make_tcp_connection(int fd, side which, const endpoint&) {
-  using state = tcp_connection::state;
-  using arrivals = tcp_connection::arrivals;
-  if (which == side::dialling) return std::make_unique<tcp_connection>(fd, state::connecting);
-  return std::make_unique<tcp_connection>(fd, state::connected, arrivals::noted);
+  return kernel::here().bytes_of(fd, which);
 }
 
 std::unique_ptr<link> connector::make_link(owned_fd fd, side which, const endpoint& peer,

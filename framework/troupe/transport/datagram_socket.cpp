@@ -3,21 +3,20 @@
 #include <sys/socket.h>
 
 #include <troupe/transport/datagram_socket.hpp>
+#include <troupe/transport/faulty_ways.hpp>
 
 namespace troupe::transport {
 
 datagram_socket::datagram_socket(event_loop& loop, owned_fd fd, receiver received)
-    : event_handler(loop.backend(), fd.release()), received_(std::move(received)) {}
+    : watched_fd(loop, std::move(fd)), loop_(loop), received_(std::move(received)) {}
 
 void datagram_socket::stop() {
-  if (stopped_) return;
-  stopped_ = true;
-  state_.reading = false;
-  passivate();
+  watched_fd::stop();
+  if (loop_.has_faults()) loop_.faults().forget(*this);
 }
 
 void datagram_socket::send(std::vector<std::byte> packet, const endpoint& to) {
-  if (stopped_) return;
+  if (is_stopped()) return;
   outgoing_.push_back({std::move(packet), to_kernel(to)});
   if (outgoing_.size() == batch) put();
 }
@@ -40,8 +39,7 @@ void datagram_socket::put() {
   }
   std::size_t done = 0;
   while (done < count) {
-    const int taken =
-        ::sendmmsg(fd(), &headers[done], static_cast<unsigned>(count - done), MSG_DONTWAIT | MSG_NOSIGNAL);
+    const int taken = kernel::here().send(fd(), {&headers[done], count - done});
     if (taken < 0 && errno == EINTR) continue;
     if (taken > 0) {
       counted_.sent += static_cast<std::uint64_t>(taken);
@@ -56,12 +54,12 @@ void datagram_socket::put() {
 }
 
 void datagram_socket::handle_event(caf::io::network::operation what) {
-  if (stopped_) return;
+  if (is_stopped()) return;
   if (what != caf::io::network::operation::read) {
     // CAF takes a socket with an error out of its loop: clear the error and come back.
     (void)connect_outcome(fd());
     backend().post([this] {
-      if (!stopped_) activate();
+      if (!is_stopped()) activate();
     });
     return;
   }
@@ -75,19 +73,21 @@ void datagram_socket::handle_event(caf::io::network::operation what) {
     headers[i].msg_hdr.msg_name = senders[i].get();
     headers[i].msg_hdr.msg_namelen = sizeof senders[i].storage;
   }
-  const int count = ::recvmmsg(fd(), headers.data(), batch, MSG_DONTWAIT, nullptr);
+  const int count = kernel::here().receive(fd(), headers);
   receiving_ = true;
-  for (int i = 0; i < count && !stopped_; ++i) {
+  for (int i = 0; i < count && !is_stopped(); ++i) {
     const auto index = static_cast<std::size_t>(i);
     if ((headers[index].msg_hdr.msg_flags & MSG_TRUNC) != 0) {
       ++counted_.oversized;
       continue;
     }
     ++counted_.received;
-    received_({buffers_[index].data(), headers[index].msg_len}, from_kernel(senders[index].storage));
+    const std::span packet(buffers_[index].data(), headers[index].msg_len);
+    const auto from = from_kernel(senders[index].storage);
+    if (!loop_.has_faults() || !loop_.faults().hold(*this, packet, from)) received_(packet, from);
   }
   receiving_ = false;
-  if (!stopped_) flush();
+  if (!is_stopped()) flush();
 }
 
 }  // namespace troupe::transport

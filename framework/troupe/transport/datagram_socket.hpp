@@ -9,22 +9,21 @@
 #include <span>
 #include <vector>
 
-#include <caf/io/network/event_handler.hpp>
-
 #include <troupe/base/endpoint.hpp>
 #include <troupe/transport/event_loop.hpp>
 #include <troupe/transport/socket.hpp>
+#include <troupe/transport/watched_fd.hpp>
 
 namespace troupe::transport {
 
-class datagram_socket final : public caf::io::network::event_handler {
+class datagram_socket final : public watched_fd {
  public:
   static constexpr std::size_t bytes_max = 2048;  // longer packets are dropped, and counted
 
   using receiver = std::function<void(std::span<const std::byte> packet, const endpoint& from)>;
   datagram_socket(event_loop& loop, owned_fd fd, receiver received);
 
-  void start() { activate(); }
+  using watched_fd::start;
   void stop();
 
   /// Leaves with the next `flush`, or at once when `batch` packets have come together. What the kernel does
@@ -32,6 +31,8 @@ class datagram_socket final : public caf::io::network::event_handler {
   void send(std::vector<std::byte> packet, const endpoint& to);
   /// While packets are being received this does nothing: the answers to all of them leave together.
   void flush();
+  /// One that a fault has held back.
+  void deliver(std::span<const std::byte> packet, const endpoint& from) { received_(packet, from); }
 
   struct counters {
     std::uint64_t received = 0, sent = 0, unsent = 0, oversized = 0;
@@ -39,8 +40,6 @@ class datagram_socket final : public caf::io::network::event_handler {
   const counters& counted() const { return counted_; }
 
   void handle_event(caf::io::network::operation what) override;
-  void removed_from_loop(caf::io::network::operation) override {}
-  void graceful_shutdown() override { stop(); }
 
  private:
   static constexpr std::size_t batch = 16;
@@ -52,11 +51,11 @@ class datagram_socket final : public caf::io::network::event_handler {
     socket_address to;
   };
 
+  event_loop& loop_;
   receiver received_;
   std::vector<outgoing> outgoing_;  // at most `batch`
   counters counted_;
   bool receiving_ = false;
-  bool stopped_ = false;
   alignas(8) std::array<std::array<std::byte, bytes_max>, batch> buffers_{};
 };
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include <troupe/transport/event_loop.hpp>
+#include <troupe/transport/faulty_ways.hpp>
 #include <troupe/transport/link.hpp>
 
 namespace troupe::transport {
@@ -11,6 +12,15 @@ namespace {
 constexpr std::size_t turns_max = 4;
 
 }  // namespace
+
+event_loop::event_loop(loop_backend& backend) : backend_(backend) {}
+
+event_loop::~event_loop() = default;
+
+faulty_ways& event_loop::faults() {
+  if (!faults_) faults_ = std::make_unique<faulty_ways>(*this);
+  return *faults_;
+}
 
 void event_loop::flush() {
   // Writing may close a link, and its owner may send on another one: the list can grow meanwhile.

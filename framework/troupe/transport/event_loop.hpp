@@ -17,11 +17,13 @@
 
 namespace troupe::transport {
 
+class faulty_ways;
 class link;
 
 class event_loop {
  public:
-  explicit event_loop(loop_backend& backend) : backend_(backend) {}
+  explicit event_loop(loop_backend& backend);
+  ~event_loop();
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
@@ -52,6 +54,10 @@ class event_loop {
   void note_sent(std::size_t bytes) { carried_.sent += bytes; }
   void note_received(std::size_t bytes) { carried_.received += bytes; }
 
+  /// Made at the first use, so that a node without any pays nothing.
+  faulty_ways& faults();
+  bool has_faults() const { return faults_ != nullptr; }
+
   void flush_later(link& which) { unflushed_.push_back(&which); }
   /// `link::catch_up` of each that asked for it.
   void flush();
@@ -62,6 +68,7 @@ class event_loop {
   void next_turns();
 
   loop_backend& backend_;
+  std::unique_ptr<faulty_ways> faults_;
   std::vector<link*> unflushed_;
   std::deque<link*> unestablished_;
   traffic carried_;

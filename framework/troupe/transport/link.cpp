@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include <troupe/transport/faulty_ways.hpp>
 #include <troupe/transport/link.hpp>
 
 namespace troupe::transport {
@@ -31,7 +32,7 @@ constexpr std::size_t early_bytes = 4u << 10;
 
 link::link(event_loop& loop, owned_fd fd, std::unique_ptr<connection> bytes, const endpoint& peer,
            owner& told, const link_limits& limits, wire::frame_splitter::sender who)
-    : event_handler(loop.backend(), fd.release()),
+    : watched_fd(loop, std::move(fd)),
       loop_(loop),
       connection_(std::move(bytes)),
       peer_(peer),
@@ -61,8 +62,8 @@ void link::handle_event(operation what) {
 
 void link::go_on_establishing() {
   if (loop_.establish(*this)) return;
-  watch_readable(false);
-  watch_writable(false);
+  watch(readiness::readable, false);
+  watch(readiness::writable, false);
 }
 
 void link::establish() {
@@ -71,8 +72,8 @@ void link::establish() {
   switch (now.outcome) {
     case io_result::status::want_read:
     case io_result::status::want_write:
-      watch_readable(now.outcome == io_result::status::want_read);
-      watch_writable(now.outcome == io_result::status::want_write);
+      watch(readiness::readable, now.outcome == io_result::status::want_read);
+      watch(readiness::writable, now.outcome == io_result::status::want_write);
       return;
     case io_result::status::closed:
       return close("the peer closed the connection");
@@ -83,7 +84,7 @@ void link::establish() {
       break;
   }
   phase_ = phase::open;
-  watch_writable(false);
+  watch(readiness::writable, false);
   resume_reading();
   owner_.on_open(*this);
 }
@@ -100,6 +101,7 @@ void link::read_some() {
         read_wants_write_ = true;
         return watch_as_wanted();
       case io_result::status::closed:
+        if (loop_.has_faults() && loop_.faults().hold_end(*this)) return;
         return close("the peer closed the connection");
       case io_result::status::failed:
         return close(connection_->problem());
@@ -109,7 +111,7 @@ void link::read_some() {
     received_bytes_ += got.bytes;
     loop_.note_received(got.bytes);
     const auto split = splitter_.filled(got.bytes, frames_);
-    if (!frames_.empty()) owner_.on_frames(*this, frames_);
+    if (!frames_.empty() && !(loop_.has_faults() && loop_.faults().hold(*this, frames_))) deliver(frames_);
     frames_.clear();
     if (!split) return refuse_bytes(split.error());
     note_unfinished();
@@ -277,28 +279,8 @@ void link::note_unfinished() {
 
 void link::watch_as_wanted() {
   if (phase_ != phase::open) return;
-  watch_readable((reading_ && !read_wants_write_) || write_wants_read_);
-  watch_writable((queued_bytes() > 0 && !write_wants_read_) || read_wants_write_);
-}
-
-void link::watch_readable(bool wanted) {
-  if (wanted == watching_readable_) return;
-  watching_readable_ = wanted;
-  if (wanted) {
-    state_.reading = true;
-    backend().add(operation::read, fd(), this);
-  } else {
-    backend().del(operation::read, fd(), this);
-  }
-}
-
-void link::watch_writable(bool wanted) {
-  if (wanted == state_.writing) return;
-  state_.writing = wanted;
-  if (wanted)
-    backend().add(operation::write, fd(), this);
-  else
-    backend().del(operation::write, fd(), this);
+  watch(readiness::readable, (reading_ && !read_wants_write_) || write_wants_read_);
+  watch(readiness::writable, (queued_bytes() > 0 && !write_wants_read_) || read_wants_write_);
 }
 
 void link::pause_reading() {
@@ -325,9 +307,10 @@ void link::close(const std::string& why) {
   }
   phase_ = phase::closed;
   reading_ = false;
-  watch_writable(false);
-  watch_readable(false);
+  watch(readiness::writable, false);
+  watch(readiness::readable, false);
   state_.reading = false;
+  if (loop_.has_faults()) loop_.faults().forget(*this);
   owner_.on_closed(*this, why);
 }
 

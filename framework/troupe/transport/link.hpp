@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include <caf/io/network/event_handler.hpp>
 #include <capnp/message.h>
 
 #include <troupe/base/endpoint.hpp>
@@ -20,6 +19,7 @@
 #include <troupe/transport/event_loop.hpp>
 #include <troupe/transport/link_limits.hpp>
 #include <troupe/transport/socket.hpp>
+#include <troupe/transport/watched_fd.hpp>
 #include <troupe/wire/chunks.hpp>
 #include <troupe/wire/features.hpp>
 #include <troupe/wire/frame.hpp>
@@ -27,7 +27,7 @@
 
 namespace troupe::transport {
 
-class link final : public caf::io::network::event_handler {
+class link final : public watched_fd {
  public:
   /// Who is told. A callback may close the link; it must not delete it (event_loop::dispose does).
   class owner {
@@ -77,6 +77,8 @@ class link final : public caf::io::network::event_handler {
   void flush();
   /// At the end of a turn: reads what the connection held back while reading was paused, and flushes.
   void catch_up();
+  /// Frames that have come: just now, or before a fault held them back.
+  void deliver(std::vector<wire::frame>& frames) { owner_.on_frames(*this, frames); }
   void close(const std::string& why);
 
   /// What the peer has shown of itself. None before on_open.
@@ -86,6 +88,7 @@ class link final : public caf::io::network::event_handler {
   std::int64_t proof_ends() const { return connection_->proof_ends(); }
   /// Its owner knows who the peer is, and what it speaks: an accepted link takes no long frames before.
   void introduced(wire::feature_set agreed);
+  bool is_of_stranger() const { return splitter_.is_of_stranger(); }
 
   /// A paused link leaves its bytes to the kernel, and so the peer's to the peer.
   void pause_reading();
@@ -108,9 +111,10 @@ class link final : public caf::io::network::event_handler {
 
   /// Free for the owner: which of its records this is.
   std::uint64_t tag = 0;
+  /// Of an accepted one, as its hello says.
+  std::string peer_name;
 
   void handle_event(caf::io::network::operation what) override;
-  void removed_from_loop(caf::io::network::operation) override {}
   void graceful_shutdown() override { close("the node is stopping"); }
 
  private:
@@ -126,8 +130,6 @@ class link final : public caf::io::network::event_handler {
   /// What is not taken goes to `out_`, so that nothing refers to where it lay.
   io_result write(wire::chunk_writer::pieces parts);
   void catch_up_later();
-  void watch_readable(bool wanted);
-  void watch_writable(bool wanted);
   /// The socket is watched for reading while the owner wants frames or a write wants to read, and the other
   /// way round.
   void watch_as_wanted();
@@ -136,7 +138,7 @@ class link final : public caf::io::network::event_handler {
   void note_queue();
   void note_unfinished();
   /// For the socket; until then writing is of no use.
-  bool waits_to_write() const { return state_.writing || write_wants_read_; }
+  bool waits_to_write() const { return is_watched(readiness::writable) || write_wants_read_; }
 
   /// Of long messages and streams.
   struct chunk_turns {
@@ -151,7 +153,6 @@ class link final : public caf::io::network::event_handler {
   link_limits limits_;
   phase phase_ = phase::opening;
   bool reading_ = false;
-  bool watching_readable_ = false;
   bool read_wants_write_ = false;
   bool write_wants_read_ = false;
   bool congested_ = false;

@@ -17,24 +17,16 @@ owned_fd reserve_descriptor() { return owned_fd(::open("/dev/null", O_RDONLY | O
 
 listener::listener(event_loop& loop, owned_fd fd, std::function<void(owned_fd, endpoint)> accepted,
                    std::function<void()> refused)
-    : event_handler(loop.backend(), fd.release()),
+    : watched_fd(loop, std::move(fd)),
       reserve_(reserve_descriptor()),
       accepted_(std::move(accepted)),
       refused_(std::move(refused)) {}
 
-void listener::stop() {
-  if (stopped_) return;
-  stopped_ = true;
-  state_.reading = false;
-  passivate();
-}
-
 void listener::handle_event(caf::io::network::operation what) {
   if (what != caf::io::network::operation::read) return;
-  for (int i = 0; i < accepts_per_event && !stopped_; ++i) {
+  for (int i = 0; i < accepts_per_event && !is_stopped(); ++i) {
     socket_address peer;
-    peer.size = sizeof peer.storage;
-    owned_fd taken(::accept4(fd(), peer.get(), &peer.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    auto taken = kernel::here().accept(fd(), peer);
     if (taken.get() >= 0) {
       accepted_(std::move(taken), from_kernel(peer.storage));
     } else if (errno == EMFILE || errno == ENFILE) {

@@ -4,15 +4,14 @@
 #include <cstddef>
 #include <functional>
 
-#include <caf/io/network/event_handler.hpp>
-
 #include <troupe/base/endpoint.hpp>
 #include <troupe/transport/event_loop.hpp>
 #include <troupe/transport/socket.hpp>
+#include <troupe/transport/watched_fd.hpp>
 
 namespace troupe::transport {
 
-class listener final : public caf::io::network::event_handler {
+class listener final : public watched_fd {
  public:
   /// `accepted` gets each connection. `refused` is told of those that could not be taken because this
   /// process has no file descriptors left; without the reserve descriptor that is kept for this case, the
@@ -20,12 +19,10 @@ class listener final : public caf::io::network::event_handler {
   listener(event_loop& loop, owned_fd fd, std::function<void(owned_fd, endpoint)> accepted,
            std::function<void()> refused);
 
-  void start() { activate(); }
-  void stop();
+  using watched_fd::start;
+  using watched_fd::stop;
 
   void handle_event(caf::io::network::operation what) override;
-  void removed_from_loop(caf::io::network::operation) override {}
-  void graceful_shutdown() override { stop(); }
 
  private:
   enum class turned_away : bool { nobody, somebody };
@@ -34,7 +31,6 @@ class listener final : public caf::io::network::event_handler {
   owned_fd reserve_;
   std::function<void(owned_fd, endpoint)> accepted_;
   std::function<void()> refused_;
-  bool stopped_ = false;
 };
 
 }  // namespace troupe::transport

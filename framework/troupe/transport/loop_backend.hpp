@@ -12,7 +12,7 @@
 
 namespace troupe::transport {
 
-class loop_backend final : public caf::io::network::default_multiplexer {
+class loop_backend : public caf::io::network::default_multiplexer {
  public:
   using default_multiplexer::default_multiplexer;
 

@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include <troupe/transport/kernel.hpp>
 #include <troupe/transport/near_socket.hpp>
 #include <troupe/transport/socket.hpp>
 
@@ -95,7 +96,7 @@ owned_fd& owned_fd::operator=(owned_fd&& other) noexcept {
 }
 
 owned_fd::~owned_fd() {
-  if (fd_ >= 0) ::close(fd_);
+  if (fd_ >= 0) kernel::here().close(fd_);
 }
 
 int owned_fd::release() { return std::exchange(fd_, -1); }

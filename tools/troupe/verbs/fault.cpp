@@ -1,4 +1,4 @@
-// fault: makes a service of a node slow or failing.
+// fault: makes a service of a node slow or failing, or the ways to that node bad.
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -17,10 +17,33 @@ struct fault_options {
   duration delay{0};
   int fail_percent = 0;
   int refuse_percent = 0;
+  std::string from = "*";
+  int drop_percent = 0;
 };
+
+void fault_links(const common_options& common, const fault_options& wanted) {
+  connection to(common);
+  const auto told = need(
+      to.admin()
+          .faultLinks(wanted.from, to_micros(wanted.delay), static_cast<std::uint8_t>(wanted.drop_percent))
+          .on(to.require(wanted.node))
+          .wait());
+  std::vector<std::string> from, what;
+  for (const auto each : told->getMembers()) from.emplace_back(each.cStr());
+  if (wanted.delay > 0s) what.push_back(format_duration(wanted.delay) + " slower");
+  if (wanted.drop_percent > 0) what.push_back(std::to_string(wanted.drop_percent) + " % are lost");
+  print_outcome(common,
+                "to " + wanted.node + " from " +
+                    (from.empty() ? wanted.from + ": no fault" : joined(from) + ": " + joined(what)),
+                json::object({{"node", wanted.node},
+                              {"from", from},
+                              {"delayMicros", to_micros(wanted.delay)},
+                              {"dropPercent", wanted.drop_percent}}));
+}
 
 void fault(const common_options& common, const fault_options& wanted) {
   if (wanted.delay > std::chrono::minutes(1)) throw stopped(misused, "--delay is at most 1m");
+  if (wanted.service.empty()) return fault_links(common, wanted);
   connection to(common);
   (void)to.serving(wanted.service);  // else the end, with what there is
   const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(wanted.delay).count();
@@ -47,21 +70,34 @@ void fault(const common_options& common, const fault_options& wanted) {
 
 void add_fault_verb(command_line& to) {
   const auto faulty = std::make_shared<fault_options>();
-  auto* verb = to.verb("fault", "Makes a service of a node slow or failing; without options it ends that.",
-                       "  troupe fault cart-2 shop.Cart --delay 50ms\n"
-                       "  troupe fault cart-2 shop.Cart --refuse 20    unexecuted: callers go elsewhere\n"
-                       "  troupe fault cart-2 shop.Cart --fail 20      executed, with an error\n"
-                       "  troupe fault cart-2 shop.Cart               well again\n",
-                       [&common = to.common, faulty] { fault(common, *faulty); });
+  auto* verb = to.verb(
+      "fault", "Makes a service, or the ways to a node, slow or failing; without options it ends that.",
+      "  troupe fault cart-2 shop.Cart --delay 50ms\n"
+      "  troupe fault cart-2 shop.Cart --refuse 20    unexecuted: callers go elsewhere\n"
+      "  troupe fault cart-2 shop.Cart --fail 20      executed, with an error\n"
+      "  troupe fault cart-2 shop.Cart               well again\n"
+      "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n"
+      "  troupe fault cart-2 --drop 100               it hears no member any more\n",
+      [&common = to.common, faulty] { fault(common, *faulty); });
   verb->add_option("NODE", faulty->node, "as troupe members shows it")->required();
-  verb->add_option("SERVICE", faulty->service, "as troupe services shows it")->required();
-  add_duration(verb, "--delay", faulty->delay, "added to every answer, at most 1m");
+  auto* const service =
+      verb->add_option("SERVICE", faulty->service, "as troupe services shows it; none: the ways to the node");
+  add_duration(verb, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
   verb->add_option("--refuse", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
       ->check(CLI::Range(0, 100))
-      ->type_name("PERCENT");
+      ->type_name("PERCENT")
+      ->needs(service);
   verb->add_option("--fail", faulty->fail_percent, "how many of 100 requests are answered with an error")
       ->check(CLI::Range(0, 100))
-      ->type_name("PERCENT");
+      ->type_name("PERCENT")
+      ->needs(service);
+  verb->add_option("--drop", faulty->drop_percent, "how many of 100 packets are lost; 100 cuts the way")
+      ->check(CLI::Range(0, 100))
+      ->type_name("PERCENT")
+      ->excludes(service);
+  verb->add_option("--from", faulty->from, "the members whose way it is: web-1, 'web-*'; all unless said")
+      ->type_name("NODE")
+      ->excludes(service);
 }
 
 }  // namespace troupe::command
