@@ -13,7 +13,7 @@ target_link_libraries(troupe_test_main PRIVATE doctest::doctest)
 
 foreach(folder
     base rpc crypto membership balance retry ownership routing admission
-    storage wire transport actor calling serving gossip service virtual_actors reflection gateway node
+    storage wire transport actor calling serving gossip service virtual_actors reflection gateway node testing
     exhaustion tools simulation cluster partition
     layering checks package documentation page reported)
   add_subdirectory(${folder})

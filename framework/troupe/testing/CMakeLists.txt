@@ -1,0 +1,19 @@
+# For users' tests: a cluster in one process, in real time or simulated. Not a part of troupe::troupe.
+troupe_add_room(testing
+  HEADERS
+    cluster.hpp
+    journal.hpp
+    network.hpp
+    simulate.hpp
+    simulated_kernel.hpp
+    simulation.hpp
+    world.hpp
+  SOURCES
+    cluster.cpp
+    journal.cpp
+    network.cpp
+    simulate.cpp
+    simulated_kernel.cpp
+    simulation.cpp
+    world.cpp
+  LINKS troupe::node troupe::transport troupe::base)

@@ -1,0 +1,119 @@
+#include <chrono>
+#include <random>
+#include <thread>
+
+#include <doctest/doctest.h>
+
+#include "testing/shop_fixture.hpp"
+#include "virtual_actors/cell.hpp"
+
+using namespace troupe;
+using namespace troupe::test;
+
+namespace {
+
+void disturbed_shop(testing::simulation& in) {
+  open_shop(in);
+  in.disturb();
+  go_shopping(in, 2, 20);
+  in.calm();
+  in.wait(10s);
+  in.check(go_shopping(in, 2, 2) == 4, "all is bought once the faults are over");
+}
+
+/// Of one call to a service with that handler.
+std::string problem_of(const scripted_risk::script& handler) {
+  return testing::simulate(2,
+                           [&](testing::simulation& in) {
+                             in.check(in.host<scripted_risk>(1, handler).assess(1).within(20min).wait(),
+                                      "it answers");
+                           })
+      .run.problem.value_or("");
+}
+
+}  // namespace
+
+TEST_CASE("the shop gets over any faults") { CHECK(testing::simulate(20, disturbed_shop)); }
+
+TEST_CASE("a seed gives the same trace, byte for byte, and another seed another") {
+  const auto once = testing::replay("7", disturbed_shop).run,
+             again = testing::replay("7", disturbed_shop).run;
+  CHECK(once.faults.size() > 3);
+  CHECK(once.trace.size() > 10'000);
+  CHECK((once.trace == again.trace && once.log == again.log));
+  CHECK((once.trace != testing::replay("8", disturbed_shop).run.trace));
+  CHECK(testing::replay("7:", disturbed_shop).run.faults.empty());
+  CHECK_THROWS_AS((void)testing::replay("7:x", disturbed_shop), std::invalid_argument);
+}
+
+TEST_CASE("sleeps, and work on threads and on the pool, are simulated") {
+  CHECK(problem_of([](context& ctx, std::uint64_t) -> task<> {
+          co_await ctx.sleep(10min);
+          co_await on_thread([] {});
+          co_await on_pool([] {});
+          if (ctx.age() < 10min) ctx.fail(code::internal, "too early");
+        }).empty());
+}
+
+TEST_CASE("what no seed repeats is found") {
+  CHECK(problem_of([](context& ctx, std::uint64_t) -> task<> {
+          co_return ctx.fail(code::not_found, std::to_string(std::random_device()()));
+        }).starts_with("the test does not repeat itself"));
+  CHECK(problem_of([](context& ctx, std::uint64_t) -> task<> {
+          co_return ctx.log().info("{}", std::chrono::steady_clock::now().time_since_epoch().count());
+        }).starts_with("the test does not repeat itself"));
+  const auto threaded = testing::simulate(1, [](testing::simulation& in) {
+    const auto risk = in.host<shop::risk_service>();
+    in.wait(1s);
+    std::thread([&] { risk.assess(1).then([](const auto&) {}); }).join();
+  });
+  CHECK(threaded.run.problem.value_or("").starts_with("another thread"));
+}
+
+TEST_CASE("an invariant fails at the turn that breaks it, though the next one mends it") {
+  const auto found = testing::simulate(1, [](testing::simulation& in) {
+    auto& is_open = in.keep<bool>();
+    const auto risk = in.host<scripted_risk>(1, [&](context& ctx, std::uint64_t) -> task<> {
+      is_open = true;
+      co_await ctx.sleep(1ms);
+      is_open = false;
+    });
+    in.invariant("the door is shut", [&] { return !is_open; });
+    in.wait(5s);
+    (void)risk.assess(1).wait();
+    in.wait(5s);
+  });
+  CHECK(found.run.problem.value_or("") == "it does not hold that the door is shut");
+  CHECK((found.run.took > 5s && found.run.took < 7s));
+}
+
+TEST_CASE("a test that would wait for ever fails") {
+  const auto found = testing::replay("1", [](testing::simulation& in) {
+    in.run(1, [](std::size_t) -> task<> { co_await std::suspend_always(); });
+  });
+  CHECK(found.run.problem.value_or("").find("has not come within") != std::string::npos);
+}
+
+TEST_CASE("no save of a virtual actor is lost, whatever befalls whole nodes") {
+  CHECK(testing::simulate(5, [](testing::simulation& in) {
+    const auto cells = in.host<cell>(4, testing::node_name);
+    in.disturb();
+    in.run(4, [&](std::size_t user) -> task<> {
+      std::uint64_t last = 0;
+      std::set<std::uint64_t> unanswered;
+      for (std::uint64_t value = 1; value <= 60; ++value) {
+        co_await in.sleep(in.random.below(500) * 1ms);
+        const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value);
+        if (!reply) {
+          unanswered.insert(value);
+          continue;
+        }
+        in.check(reply->getBefore() == last || unanswered.erase(reply->getBefore()) == 1,
+                 "a swap gives what was saved last");
+        last = value;
+      }
+    });
+    in.calm();
+    in.check(in.eventually([&] { return cells.get(0).wait(); }), "actors answer again");
+  }));
+}
