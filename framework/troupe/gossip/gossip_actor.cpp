@@ -342,7 +342,9 @@ void gossip_actor::set_mode(membership::mode mode) {
 void gossip_actor::heard_from(std::vector<identity> peers) {
   post([this, peers = std::move(peers)] {
     const auto now = actor::now();
-    for (const auto& peer : peers) core_.heard_from(peer, now);
+    const auto silent_from = now + shared_.keep_alive.interval + shared_.keep_alive.patience;
+    for (const auto& peer : peers)
+      observes() ? entrance_.seen.heard_from(peer, silent_from) : core_.heard_from(peer, now);
   });
 }
 

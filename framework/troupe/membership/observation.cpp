@@ -72,7 +72,16 @@ result<std::optional<membership::sync_message>> observation::receive(membership:
   return std::move(outcome.answer);
 }
 
+void observation::heard_from(identity who, time_point until) {
+  if (const auto found = members_.find(who.node); found != members_.end() && found->second.self == who)
+    lives_until_[who.node] = until;
+}
+
 bool observation::stand(member& known, state next, node_id accuser, time_point now) {
+  if (next == state::dead && now < lives_until_[known.self.node]) {
+    next = state::suspect;
+    suspects_.insert(known.self.node);
+  }
   if (known.state == next && known.accuser == accuser) return false;
   sums_.remove(digest_of(known));
   if (known.state != next) known.since = now;

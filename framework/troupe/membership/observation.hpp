@@ -1,7 +1,8 @@
 // What an observer knows: it takes part in nothing, asks members for what has changed, and believes them.
 //
 // Of what several members say the newer holds (membership/order.hpp); of states at one incarnation, what was
-// said last.
+// said last. But whom it hears itself is no worse than suspect: in a partition each side says that the other
+// is dead, and an observer may reach both.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +26,8 @@ class observation final : public membership::sync_view {
   const std::map<node_id, membership::member>& members() const { return members_; }
   /// Whether a member has answered yet.
   bool made() const { return made_; }
+  /// Something has come from it on a link: it is not dead before `until`.
+  void heard_from(identity who, time_point until);
 
   membership::sync_session begin(endpoint with, membership::sync_message& opening) const;
   /// What to send back; `changed` gets who is not as before. Errors: what is wrong with the message.
@@ -47,6 +50,7 @@ class observation final : public membership::sync_view {
   std::size_t members_max_;
   std::map<node_id, membership::member> members_;
   std::set<node_id> suspects_;  // of this session
+  std::map<node_id, time_point> lives_until_;
   membership::settled_sums sums_;
   bool made_ = false;
 };
