@@ -117,3 +117,49 @@ TEST_CASE("no save of a virtual actor is lost, whatever befalls whole nodes") {
     in.check(in.eventually([&] { return cells.get(0).wait(); }), "actors answer again");
   }));
 }
+
+TEST_CASE("who reaches both sides of a partition loses no call by what they say of each other") {
+  CHECK(testing::simulate(3, [](testing::simulation& in) {
+    const auto risk =
+        in.host<scripted_risk>(3, [](context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(3s); });
+    in.partition({0}, {1, 2});
+    for (std::size_t i = 0; i < 12; ++i)
+      in.check(risk.assess(1).on(in[i % 3].self().node).within(4s).wait(), "each answers at once");
+  }));
+}
+
+TEST_CASE("shrinking does not trade a failure for another") {
+  const auto found = testing::simulate(1, [](testing::simulation& in) {
+    in.host<shop::risk_service>(2);
+    in.disturb({.kinds = {testing::fault::kill}});
+    in.wait(20s);
+    in.check(in.log().find("is killed") == std::string::npos, "all live");
+    in.check(false, "another thing");
+  });
+  CHECK(found.run.problem.value_or("").ends_with("all live"));
+  CHECK(found.run.faults.size() == 1);
+}
+
+TEST_CASE("random faults leave the test's own cut, and a node's own options") {
+  CHECK(testing::simulate(1, [](testing::simulation& in) {
+    in.options.log.level = "error";
+    in.host<shop::risk_service>(2);
+    in.options.log.level = "info";
+    in.cut(0, 1);
+    in.disturb();
+    in.wait(60s);
+    in.check(in.log().find("hears risk-1") == std::string::npos, "it stays cut");
+    in.check(in.log().find("info:") == std::string::npos, "they stay quiet");
+  }));
+}
+
+TEST_CASE("what handlers and invariants must not do fails the run, and no more") {
+  const auto found = testing::simulate(1, [](testing::simulation& in) {
+    const auto risk =
+        in.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> { co_return in.kill(0); });
+    in.check(!risk.assess(1).wait() && in.is_running(0), "a handler kills nobody");
+    in.invariant("it has a name", [&] { return !in[0].name().empty(); });
+    in.drain(0);
+  });
+  CHECK(found.run.origin == "the invariant that it has a name");
+}

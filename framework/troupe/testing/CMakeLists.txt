@@ -3,6 +3,7 @@ troupe_add_room(testing
   HEADERS
     cluster.hpp
     journal.hpp
+    last_words.hpp
     network.hpp
     simulate.hpp
     simulated_kernel.hpp
@@ -11,6 +12,7 @@ troupe_add_room(testing
   SOURCES
     cluster.cpp
     journal.cpp
+    last_words.cpp
     network.cpp
     simulate.cpp
     simulated_kernel.cpp

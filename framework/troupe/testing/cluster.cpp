@@ -26,11 +26,20 @@ constexpr duration welcome_within = 60s;
 /// While it lives this thread may wait for nodes, also in a turn of one of `run`'s users.
 class cluster::operation {
  public:
-  explicit operation(cluster& on) : on_(on) { ++on_.operations_; }
-  ~operation() { --on_.operations_; }
+  explicit operation(cluster& on) : on_(on) {
+    if (std::this_thread::get_id() != on.thread_)
+      throw std::logic_error("a cluster is for the thread that made it, and not for handlers");
+    transport::kernel::here().before_blocking([] { return true; });  // which refuses a simulated handler
+    ++on_.operations_;
+  }
+  ~operation() { let_faults_come(); }
+
+  /// What is left of it concerns one node, which is not up.
+  void let_faults_come() { on_.operations_ -= std::exchange(is_counted_, false); }
 
  private:
   cluster& on_;
+  bool is_counted_ = true;
   actor::turn_queue::scope no_turn_{nullptr};
 };
 
@@ -71,7 +80,9 @@ std::size_t cluster::checked(std::size_t which) const {
 
 const std::string& cluster::name(std::size_t which) const { return places_[checked(which)].name; }
 bool cluster::is_running(std::size_t which) const { return places_[checked(which)].running != nullptr; }
-bool cluster::is_frozen(std::size_t which) const { return places_[checked(which)].is_frozen; }
+bool cluster::is_up(std::size_t which) const {
+  return is_running(which) && places_[which].is_set_up && !places_[which].is_frozen;
+}
 
 void cluster::require_running(std::size_t which) const {
   if (!is_running(which)) throw std::logic_error(name(which) + " does not run: restart it first");
@@ -79,12 +90,14 @@ void cluster::require_running(std::size_t which) const {
 
 node& cluster::operator[](std::size_t which) {
   require_running(which);
+  if (places_[which].is_frozen)
+    throw std::logic_error(name(which) + " is frozen, and would not answer: thaw it first");
   return *places_[which].running;
 }
 
 node& cluster::caller() {
   if (!caller_) {
-    auto wanted = options_of("test");
+    auto wanted = options_of("test", options);
     wanted.role = gossip::role::observer;
     wanted.listen = subnet + "254:0";
     caller_ = make_node(wanted);
@@ -92,8 +105,7 @@ node& cluster::caller() {
   return *caller_;
 }
 
-node_options cluster::options_of(const std::string& node_called) const {
-  auto wanted = options;
+node_options cluster::options_of(const std::string& node_called, node_options wanted) const {
   wanted.name = node_called;
   wanted.log.sink = journal_->sink_of(node_called);
   wanted.links.nearby = false;
@@ -116,7 +128,7 @@ cluster::nodes cluster::add(const std::string& group, std::size_t count,
   while (added.size() < count) {
     added.push_back(size());
     places_.push_back({fmt::format("{}-{}", group, ++number), group, setup,
-                       parse_endpoint(fmt::format("{}{}:0", subnet, size() + 1)).value()});
+                       parse_endpoint(fmt::format("{}{}:0", subnet, size() + 1)).value(), options});
     start(added.back());
     if (caller_) backstage(*caller_).join({to_string(places_.back().address)});
   }
@@ -125,16 +137,18 @@ cluster::nodes cluster::add(const std::string& group, std::size_t count,
 }
 
 void cluster::start(std::size_t which) {
-  const operation busy(*this);
+  operation busy(*this);
   auto& it = places_[which];
-  auto wanted = options_of(it.name);
+  auto wanted = options_of(it.name, it.options);
   wanted.listen = to_string(it.address);
   // It looks for the others once the faults of its ways are in place.
   const auto seeds = it.faults.empty() ? std::vector<std::string>() : std::exchange(wanted.join, {});
+  it.is_set_up = false;
   it.running = make_node(wanted);
   it.address = it.running->address();
-  for (const auto& [from, how] : it.faults) set_fault(from, which, how);
+  for (std::size_t from = 0; from < size() && !it.faults.empty(); ++from) apply_faults(from, which);
   if (!seeds.empty()) backstage(*it.running).join(seeds);
+  busy.let_faults_come();
   try {
     it.setup(*it.running);
   } catch (...) {
@@ -142,6 +156,7 @@ void cluster::start(std::size_t which) {
     throw;
   }
   it.running->ready();
+  it.is_set_up = true;
 }
 
 bool cluster::all_agree(absent those) {
@@ -187,9 +202,10 @@ void cluster::kill(std::size_t which) {
 }
 
 void cluster::drain(std::size_t which) {
-  const operation busy(*this);
+  operation busy(*this);
   thaw(which);
   note(which, "is drained");
+  busy.let_faults_come();
   std::exchange(places_[which].running, nullptr)->stop();
 }
 
@@ -200,16 +216,18 @@ void cluster::restart(std::size_t which) {
 }
 
 void cluster::freeze(std::size_t which) {
+  const operation busy(*this);
   require_running(which);
-  if (is_frozen(which)) return;
+  if (places_[which].is_frozen) return;
   halt(which, halted::for_now);
   places_[which].is_frozen = true;
   note(which, "is frozen");
 }
 
 void cluster::thaw(std::size_t which) {
+  const operation busy(*this);
   require_running(which);
-  if (!is_frozen(which)) return;
+  if (!places_[which].is_frozen) return;
   note(which, "thaws");
   halt(which, halted::no);
   places_[which].is_frozen = false;
@@ -236,28 +254,31 @@ void cluster::halt(std::size_t which, halted how) {
   it.thawed.set_value();
 }
 
-void cluster::set_fault(std::size_t from, std::size_t to, const link_fault& how) {
-  const operation busy(*this);
-  const auto& whence = places_[checked(from)];
-  auto& it = places_[checked(to)];
-  if (how == link_fault{})
-    it.faults.erase(from);
-  else
-    it.faults[from] = how;
-  if (!it.running) return;
+link_fault cluster::apply_faults(std::size_t from, std::size_t to) {
+  const auto& it = places_[to];
+  link_fault worst;
+  for (const auto& [way, how] : it.faults)
+    if (way.first == from)
+      worst = {std::max(worst.delay, how.delay), std::max(worst.drop_percent, how.drop_percent)};
+  if (!it.running) return worst;
   auto& loop = backstage(*it.running).loop();
-  loop.post([&loop, sender = whence.name, address = whence.address, how] {
-    loop.faults().set(sender, address, how);
+  loop.post([&loop, sender = name(from), address = places_[from].address, worst] {
+    loop.faults().set(sender, address, worst);
   });
   if (!it.is_frozen) backstage(*it.running).await_loop();
+  return worst;
 }
 
-void cluster::impair(std::size_t from, std::size_t to, const link_fault& how) {
-  set_fault(from, to, how);
-  note(to, how == link_fault{} ? "hears " + name(from) + " again"
-           : how.is_cut()      ? "is cut off from " + name(from)
-                               : fmt::format("hears {} after {}, and loses {}%", name(from),
-                                             format_duration(how.delay), how.drop_percent));
+void cluster::overlay(std::size_t from, std::size_t to, std::size_t layer, const link_fault& how) {
+  const operation busy(*this);
+  auto& faults = places_[checked(to)].faults;
+  faults.erase({checked(from), layer});
+  if (how != link_fault{}) faults[{from, layer}] = how;
+  const auto all = apply_faults(from, to);
+  if (all == link_fault{}) return note(to, "hears " + name(from) + " again");
+  if (all.is_cut()) return note(to, "is cut off from " + name(from));
+  note(to, fmt::format("hears {} after {}, and loses {}%", name(from), format_duration(all.delay),
+                       all.drop_percent));
 }
 
 void cluster::partition(const nodes& these, const nodes& those) {
@@ -270,7 +291,8 @@ void cluster::partition(const nodes& these, const nodes& those) {
 
 void cluster::heal() {
   for (std::size_t to = 0; to < size(); ++to)
-    while (!places_[to].faults.empty()) impair(places_[to].faults.begin()->first, to, {});
+    for (std::size_t from = 0; from < size(); ++from)
+      if (places_[to].faults.contains({from, 0})) impair(from, to, {});
 }
 
 // --- Time ----------------------------------------------------------------------------------------------

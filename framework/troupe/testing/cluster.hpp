@@ -22,6 +22,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -55,7 +56,8 @@ class cluster {
   /// Kills all nodes. Before, it writes the log to stderr where an exception is under way, or `has_failed`.
   virtual ~cluster();
 
-  /// Of the nodes that start from now on; their names, addresses, seeds and sinks are this cluster's affair.
+  /// Of the nodes that are added from now on; their names, addresses, seeds and sinks are this cluster's
+  /// affair.
   node_options options;
   /// Such as `::testing::Test::HasFailure` of GoogleTest.
   std::function<bool()> has_failed;
@@ -90,7 +92,7 @@ class cluster {
   std::size_t size() const { return places_.size(); }
   const std::string& name(std::size_t which) const;
   bool is_running(std::size_t which) const;
-  /// One that runs; until it ends.
+  /// One that runs, and is not frozen. It ends with that life of the node, and its stubs fail from then on.
   node& operator[](std::size_t which);
 
   // --- Faults ------------------------------------------------------------------------------------------
@@ -107,11 +109,11 @@ class cluster {
   void thaw(std::size_t which);
 
   /// Of one way, in place of its fault before. It outlasts restarts.
-  void impair(std::size_t from, std::size_t to, const link_fault& how);
+  void impair(std::size_t from, std::size_t to, const link_fault& how) { overlay(from, to, 0, how); }
   void cut(std::size_t from, std::size_t to) { impair(from, to, {.drop_percent = 100}); }
   /// Cuts all ways between these and those.
   void partition(const nodes& these, const nodes& those);
-  /// Ends the faults of all ways.
+  /// Ends all of these.
   void heal();
 
   // --- Time --------------------------------------------------------------------------------------------
@@ -139,8 +141,11 @@ class cluster {
  protected:
   void note(std::size_t which, std::string what);
   void start(std::size_t which);
-  bool is_frozen(std::size_t which) const;
-  /// Whether a node is being started, asked or ended.
+  /// Whether it runs, is set up, and is not frozen.
+  bool is_up(std::size_t which) const;
+  /// Of the faults that a way has in several layers, the worst holds. The test's own is 0.
+  void overlay(std::size_t from, std::size_t to, std::size_t layer, const link_fault& how);
+  /// Whether nodes are being asked, for a moment: none may end meanwhile.
   bool is_busy() const { return operations_ > 0; }
   void kill_all();
 
@@ -159,10 +164,11 @@ class cluster {
     std::string name, group;
     std::function<void(node&)> setup;
     endpoint address;
+    node_options options;
     std::unique_ptr<node> running;
-    bool is_frozen = false;
+    bool is_set_up = false, is_frozen = false;
     std::promise<void> thawed;
-    std::map<std::size_t, link_fault> faults;  // by whence
+    std::map<std::pair<std::size_t, std::size_t>, link_fault> faults;  // by whence, and layer
   };
   class operation;
 
@@ -176,8 +182,8 @@ class cluster {
   std::size_t checked(std::size_t which) const;
   void require_running(std::size_t which) const;
   node& caller();
-  node_options options_of(const std::string& node_called) const;
-  void set_fault(std::size_t from, std::size_t to, const link_fault& how);
+  node_options options_of(const std::string& node_called, node_options wanted) const;
+  link_fault apply_faults(std::size_t from, std::size_t to);
   bool poll(const std::function<bool()>& is_so, duration limit);
   enum class absent : bool { ignored, noticed };
   bool all_agree(absent those);
@@ -186,6 +192,7 @@ class cluster {
   std::shared_ptr<journal> journal_;
   std::deque<place> places_;
   std::unique_ptr<node> caller_;
+  std::thread::id thread_ = std::this_thread::get_id();
   int operations_ = 0;
   int exceptions_before_ = std::uncaught_exceptions();
 };

@@ -32,13 +32,8 @@ run_plan read_plan(std::string_view text) {
   return plan;
 }
 
-std::string text_of(const run_plan& plan) {
-  return plan.faults ? fmt::format("{}:{}", plan.seed, fmt::join(*plan.faults, ","))
-                     : std::to_string(plan.seed);
-}
-
-/// Leaves out all faults, then halves, quarters and so on, where it still fails (delta debugging: Zeller and
-/// Hildebrandt 2002).
+/// Leaves out all faults, then halves, quarters and so on, where it still fails alike (delta debugging:
+/// Zeller and Hildebrandt 2002).
 run_plan shrink(run_plan plan, run_record failed, const simulation::test& what) {
   for (auto at_once = failed.faults.size(); at_once > 0; at_once /= 2)
     for (std::size_t first = 0; first < failed.faults.size();) {
@@ -48,7 +43,7 @@ run_plan shrink(run_plan plan, run_record failed, const simulation::test& what) 
         ++i;
       }
       auto tried = simulation::perform(fewer, what);
-      if (!tried.problem) {
+      if (!tried.problem || tried.origin != failed.origin) {
         first += at_once;
         continue;
       }
@@ -108,6 +103,7 @@ verdict simulate(std::uint64_t seeds, const simulation::test& what) {
   }
   if (const auto* const said = std::getenv("TROUPE_SEEDS"))
     seeds = number_in(said, "TROUPE_SEEDS says how many");
+  if (seeds == 0) throw std::invalid_argument("without a seed nothing is tried: 1 at least");
   verdict all;
   while (all && all.seeds < seeds) {
     run_plan plan{++all.seeds};
@@ -125,7 +121,7 @@ verdict simulate(std::uint64_t seeds, const simulation::test& what) {
         *all.run.problem +=
             "\n  It passed when it was run again: something outlives a run, or is not simulated.";
     }
-    all.plan = text_of(plan);
+    all.plan = plan.text();
   }
   return all;
 }
@@ -135,6 +131,7 @@ std::ostream& operator<<(std::ostream& to, const verdict& of) {
     return to << fmt::format("{} seeds passed, {:.0f} simulated seconds", of.seeds, to_seconds(of.simulated));
   to << fmt::format("seed {} fails at step {}, after {:.6f} s: {}\n", read_plan(of.plan).seed, of.run.steps,
                     to_seconds(of.run.took), *of.run.problem);
+  if (!of.run.origin.empty()) to << "Found by " << of.run.origin << "\n";
   to << (of.run.faults.empty() ? "It takes no random fault.\n" : "The faults that it takes:\n");
   for (const auto& [number, line] : of.run.faults) to << line;
   return to << "The end of the log:\n"

@@ -5,6 +5,7 @@
 
 #include <troupe/service/threw.hpp>
 #include <troupe/testing/journal.hpp>
+#include <troupe/testing/last_words.hpp>
 #include <troupe/testing/simulated_kernel.hpp>
 #include <troupe/testing/simulation.hpp>
 
@@ -21,14 +22,19 @@ std::size_t one_below(std::size_t count, random_source& dice) {
 
 }  // namespace
 
+std::string run_plan::text() const {
+  return faults ? fmt::format("{}:{}", seed, fmt::join(*faults, ",")) : std::to_string(seed);
+}
+
 run_record simulation::perform(const run_plan& plan, const test& what) {
+  const last_words at_a_crash("A simulation has crashed. Again: TROUPE_REPLAY=" + plan.text() + "\n");
   simulated_kernel kernel(plan.seed);
   simulation it(kernel, plan);
   try {
     what(it);
     it.conclude(std::nullopt);
   } catch (...) {
-    it.conclude("the test " + threw());
+    it.conclude("the test " + threw(), "an exception");
   }
   it.concluded_->has_met_thread = kernel.has_met_thread();
   return *it.concluded_;
@@ -38,10 +44,7 @@ simulation::simulation(simulated_kernel& on, const run_plan& plan)
     : cluster(plan.seed), kernel_(on), plan_(plan) {
   subnet = "127.0.0.";
   if (plan.is_traced) kernel_.world().trace = &record_.trace;
-  kernel_.world().after_turn = [this] {
-    for (const auto& [what, holds] : invariants_)
-      if (!concluded_ && !holds()) conclude(denial + what);
-  };
+  kernel_.world().after_turn = [this] { ask_invariants(); };
 }
 
 simulation::~simulation() {
@@ -49,6 +52,7 @@ simulation::~simulation() {
   for (const auto& [called, each] : processes_) each->is_killed = true;
   kill_all();
   kernel_.finish_turns();
+  while (!kept_.empty()) kept_.pop_back();
 }
 
 // --- Its nodes -----------------------------------------------------------------------------------------
@@ -105,17 +109,28 @@ void simulation::invariant(std::string what, std::function<bool()> holds) {
   invariants_.emplace_back(std::move(what), std::move(holds));
 }
 
-void simulation::fail(const std::string& what) {
-  conclude(denial + what);
+void simulation::ask_invariants() {
+  for (const auto& [what, holds] : invariants_) {
+    try {
+      if (!concluded_ && !holds()) conclude(denial + what, "the invariant that " + what);
+    } catch (...) {
+      conclude("it " + threw(), "the invariant that " + what);
+    }
+  }
+}
+
+void simulation::fail(const std::string& what, std::string where) {
+  conclude(denial + what, std::move(where));
   throw std::runtime_error(denial + what);
 }
 
-void simulation::conclude(std::optional<std::string> problem) {
+void simulation::conclude(std::optional<std::string> problem, std::string origin) {
   if (concluded_) return;
   auto& in = kernel_.world();
   in.trace = nullptr;
   if (problem || plan_.is_traced) record_.log = log();
   record_.problem = std::move(problem);
+  record_.origin = std::move(origin);
   record_.steps = in.steps();
   record_.took = in.now() - world::beginning;
   concluded_ = std::exchange(record_, {});
@@ -138,13 +153,17 @@ void simulation::disturb(disturbance how) {
 
 void simulation::calm() {
   disturbance_ = nullptr;
-  kernel_.before_blocking([this] { return victims_.empty(); });
+  kernel_.before_blocking([this] { return victims_.empty() || concluded_; });
   check(eventually([this] { return has_converged(); }, 5min), "the nodes converge after the last fault");
 }
 
 void simulation::after(duration wait, std::function<void()> what) {
   kernel_.world().plan(kernel_.world().now() + wait, [this, what = std::move(what)] {
-    if (!has_returned_) is_busy() ? after(1ms, what) : what();
+    try {
+      if (!has_returned_) is_busy() ? after(1ms, what) : what();
+    } catch (...) {  // whoever waits now has nothing to do with it
+      conclude("a random fault, or the restart after it, " + threw(), "a fault");
+    }
   });
 }
 
@@ -159,7 +178,7 @@ void simulation::plan_fault(const std::shared_ptr<const disturbance>& of) {
     const auto victim =
         of->nodes.empty() ? one_below(size(), dice) : of->nodes[one_below(of->nodes.size(), dice)];
     if (plan_.faults && !plan_.faults->contains(number)) return;
-    if (!is_running(victim) || is_frozen(victim) || !victims_.insert(victim).second) return;
+    if (!is_up(victim) || !victims_.insert(victim).second) return;
     const auto lasts = from_seconds(to_seconds(of->lasts_max) * std::exp2(-5 * dice.unit()));
     const auto drawn = draw(of->kinds[one_below(of->kinds.size(), dice)], victim, dice);
     record_.faults[number] =
@@ -177,13 +196,19 @@ simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_
   for (std::size_t each = 0; each < size(); ++each)
     if (each != victim) others.push_back(each);
   std::vector<std::pair<std::size_t, std::size_t>> ways;
+  const auto start_again = [=, this] {
+    if (!is_running(victim)) start(victim);
+  };
   switch (kind) {
     case fault::kill:
-      return {"is killed", [=, this] { kill(victim); }, [=, this] { start(victim); }};
+      return {"is killed", [=, this] { kill(victim); }, start_again};
     case fault::drain:
-      return {"is drained", [=, this] { drain(victim); }, [=, this] { start(victim); }};
+      return {"is drained", [=, this] { drain(victim); }, start_again};
     case fault::freeze:
-      return {"is frozen", [=, this] { freeze(victim); }, [=, this] { thaw(victim); }};
+      return {"is frozen", [=, this] { freeze(victim); },
+              [=, this] {
+                if (is_running(victim)) thaw(victim);
+              }};
     case fault::slow:
       return {"is slow", [=, this, by = up_to(20ms, dice)] { slow(victim, by); },
               [=, this] { slow(victim, 0s); }};
@@ -192,11 +217,11 @@ simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_
               [=, this] { skew(victim, 0s); }};
     case fault::bad_ways:
       for (const auto each : others) ways.emplace_back(each, victim);
-      return on_ways("hears badly", ways, {up_to(300ms, dice), dice.below(31)});
+      return on_ways(victim, "hears badly", ways, {up_to(300ms, dice), dice.below(31)});
     case fault::cut:
       dice.sample(others, 1);
       for (const auto each : others) ways.emplace_back(each, victim);
-      return on_ways("does not hear " + names_of(others), ways, {.drop_percent = 100});
+      return on_ways(victim, "does not hear " + names_of(others), ways, {.drop_percent = 100});
     case fault::partition:
       break;
   }
@@ -204,14 +229,14 @@ simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_
   for (std::size_t near = 0; near < size(); ++near)
     if (std::find(others.begin(), others.end(), near) == others.end())
       for (const auto far : others) ways.insert(ways.end(), {{near, far}, {far, near}});
-  return on_ways("and the rest are parted from " + names_of(others), ways, {.drop_percent = 100});
+  return on_ways(victim, "and the rest are parted from " + names_of(others), ways, {.drop_percent = 100});
 }
 
-simulation::drawn_fault simulation::on_ways(std::string what,
+simulation::drawn_fault simulation::on_ways(std::size_t victim, std::string what,
                                             const std::vector<std::pair<std::size_t, std::size_t>>& ways,
                                             link_fault how) {
-  const auto set = [this, ways](const link_fault& to_be) {
-    for (const auto& [from, to] : ways) impair(from, to, to_be);
+  const auto set = [this, victim, ways](const link_fault& to_be) {
+    for (const auto& [from, to] : ways) overlay(from, to, 1 + victim, to_be);
   };
   return {std::move(what), [set, how] { set(how); }, [set] { set({}); }};
 }

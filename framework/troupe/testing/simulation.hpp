@@ -50,11 +50,16 @@ struct run_plan {
   /// Which of the faults that are drawn take place, counted from 1. Nothing: all.
   std::optional<std::set<std::size_t>> faults;
   bool is_traced = false;
+
+  /// "417", "417:2,5"
+  std::string text() const;
 };
 
 struct run_record {
   /// The first thing that did not hold, or was thrown; nothing: it passed.
   std::optional<std::string> problem;
+  /// Tells one problem from another: the place of a check, an invariant, or that something was thrown.
+  std::string origin;
   // Up to that, or to the end:
   std::uint64_t steps = 0;
   duration took{0};                           // simulated
@@ -79,8 +84,9 @@ class simulation final : public cluster {
   void skew(std::size_t which, duration by);
 
   /// Unless it holds, the run fails with `what`, and this throws. Also in handlers.
-  void check(const auto& holds, const std::string& what) {
-    if (!holds) fail(what);
+  void check(const auto& holds, const std::string& what, const char* file = __builtin_FILE(),
+             unsigned line = __builtin_LINE()) {
+    if (!holds) fail(what, file + (":" + std::to_string(line)));
   }
   /// Asked after each turn of any node, until the test returns. It reads memory, and neither calls nor waits.
   void invariant(std::string what, std::function<bool()> holds);
@@ -104,17 +110,18 @@ class simulation final : public cluster {
   void take_turns(actor::turn_queue& turns, const std::function<bool()>& take) override;
 
   process& process_of(std::size_t which) { return *processes_.at(name(which)); }
+  void ask_invariants();
   /// The first one counts.
-  void conclude(std::optional<std::string> problem);
-  [[noreturn]] void fail(const std::string& what);
+  void conclude(std::optional<std::string> problem, std::string origin = {});
+  [[noreturn]] void fail(const std::string& what, std::string where);
 
   /// Or later, while the cluster is busy; never after the test has returned.
   void after(duration wait, std::function<void()> what);
   void plan_fault(const std::shared_ptr<const disturbance>& of);
   drawn_fault draw(fault kind, std::size_t victim, random_source& dice);
   std::string names_of(const nodes& some) const;
-  drawn_fault on_ways(std::string what, const std::vector<std::pair<std::size_t, std::size_t>>& ways,
-                      link_fault how);
+  drawn_fault on_ways(std::size_t victim, std::string what,
+                      const std::vector<std::pair<std::size_t, std::size_t>>& ways, link_fault how);
 
   simulated_kernel& kernel_;
   const run_plan& plan_;
