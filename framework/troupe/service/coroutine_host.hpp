@@ -28,6 +28,9 @@ class coroutine_host final : public serving::request_handler, private handler_ho
         complain_(log, std::move(name)),
         interceptors_(std::move(interceptors)) {}
 
+  void foresee(std::span<serving::incoming_request* const> coming) override {
+    hosted_->foresee_requests(coming);
+  }
   time_point start(serving::request_ptr request) override;
   bool reap(time_point began, time_point now) override;
   void caught() override;

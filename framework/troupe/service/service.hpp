@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include <capnp/any.h>
@@ -25,6 +26,9 @@ class service {
   virtual const interface_descriptor& interface() const = 0;
   virtual task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                           capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) = 0;
+
+  /// As request_handler::foresee: to have memory fetched for them, and nothing else.
+  virtual void foresee_requests(std::span<serving::incoming_request* const>) noexcept {}
 };
 
 /// Refuses with UNIMPLEMENTED: what a generated method does until it is overridden. Another replica may have

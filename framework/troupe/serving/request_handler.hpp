@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 
 #include <troupe/base/time.hpp>
 #include <troupe/serving/incoming_request.hpp>
@@ -12,6 +13,9 @@ namespace troupe::serving {
 class request_handler {
  public:
   virtual ~request_handler() = default;
+
+  /// Several have come together, and most of them will be started soon.
+  virtual void foresee(std::span<incoming_request* const>) {}
 
   /// Starts a request whose turn it is: runs its handler up to the first suspension. Gives the time after
   /// that: the clock is read once a request, as one reading costs as much as a small allocation.

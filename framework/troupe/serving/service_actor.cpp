@@ -20,12 +20,10 @@ constexpr duration order_matters = 1ms;
 using queued_request = std::unique_ptr<actor::queued_request, actor::hand_back>;
 
 /// Whether one that came later is so much older that it should not wait behind another.
-bool are_in_order(const std::vector<actor::turn_queue::item>& taken) {
+bool are_in_order(const std::vector<incoming_request*>& arrived) {
   time_point youngest{};
-  for (const auto& what : taken) {
-    const auto* const queued = std::get_if<queued_request>(&what);
-    if (queued == nullptr) continue;
-    const auto born = static_cast<const incoming_request&>(**queued).chain_began();
+  for (const auto* const each : arrived) {
+    const auto born = each->chain_began();
     if (born + order_matters < youngest) return false;
     youngest = std::max(youngest, born);
   }
@@ -55,7 +53,7 @@ void service_actor::turn() {
   auto now = actor::now();
   const auto until = now + turn_lasts;
   for (auto& what : taken_) now = go_on(what, now);
-  const auto at_once_until = taken_.size() < 2 || are_in_order(taken_) ? until : time_point{};
+  const auto at_once_until = taken_.size() < 2 || are_in_order(foresee()) ? until : time_point{};
   for (std::size_t i = 0; i < taken_.size(); ++i)
     if (auto* const queued = std::get_if<queued_request>(&taken_[i]))
       now = take(request_ptr(static_cast<incoming_request*>(queued->release())), i + 1 < taken_.size(),
@@ -68,6 +66,15 @@ void service_actor::turn() {
   gauges_.longest_wait.store(std::exchange(longest_wait_, duration{0}), std::memory_order_relaxed);
   if (!line_.empty()) turn_again();
   if (loop_ != nullptr) loop_->flush();
+}
+
+const std::vector<incoming_request*>& service_actor::foresee() {
+  arrived_.clear();
+  for (const auto& what : taken_)
+    if (const auto* const queued = std::get_if<queued_request>(&what))
+      arrived_.push_back(static_cast<incoming_request*>(queued->get()));
+  handler_->foresee(arrived_);
+  return arrived_;
 }
 
 time_point service_actor::go_on(actor::turn_queue::item& what, time_point now) {

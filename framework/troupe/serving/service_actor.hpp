@@ -34,6 +34,8 @@ class service_actor final : public actor::bound_actor {
   void on_exit() override;
 
  private:
+  /// Shows the handler the requests among what was taken, and gives them.
+  const std::vector<incoming_request*>& foresee();
   // Each gives the time after it.
   /// What has been begun, where it is that.
   time_point go_on(actor::turn_queue::item& what, time_point now);
@@ -49,6 +51,7 @@ class service_actor final : public actor::bound_actor {
   transport::event_loop* loop_;
   std::unique_ptr<request_handler> handler_;
   std::vector<actor::turn_queue::item> taken_;
+  std::vector<incoming_request*> arrived_;
   admission::waiting_line<request_ptr> line_;
   duration longest_wait_{0};  // in this turn
 };

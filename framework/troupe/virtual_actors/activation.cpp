@@ -18,15 +18,6 @@ activation::~activation() {
 
 std::string activation::name() const { return in_.service + " '" + printable(key_.text) + "'"; }
 
-void activation::prefetch() const {
-  constexpr std::size_t cache_line = 64;
-  for (std::size_t at = 0; at < sizeof *this + cache_line; at += cache_line)
-    __builtin_prefetch(reinterpret_cast<const char*>(this) + std::min(at, sizeof *this));
-  __builtin_prefetch(object_.get());
-  __builtin_prefetch(record_.bytes().data());
-  __builtin_prefetch(record_.bytes().data() + std::min(cache_line, state_bytes()));
-}
-
 void activation::end(std::string why) {
   if (!ending_) ending_ = std::make_unique<std::string>(std::move(why));
 }

@@ -27,11 +27,10 @@ class activation final : public actor_home {
   std::uint64_t version() const { return version_; }
   /// "bank.Account 'ann'"
   std::string name() const;
+  std::string_view record() const { return record_.bytes(); }
   std::size_t state_bytes() const { return record_.bytes().size(); }
   /// Null until it is activated.
   virtual_actor* object() const { return object_.get(); }
-  /// Has the processor fetch what a turn will read.
-  void prefetch() const;
 
   // --- In a turn ---------------------------------------------------------------------------------------
 

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include <tsl/robin_set.h>
 
 #include <troupe/virtual_actors/activation_table.hpp>
@@ -15,7 +17,16 @@ struct key_hash {
 struct same_key {
   using is_transparent = void;
   bool operator()(const auto& one, const auto& other) const { return key_of(one) == key_of(other); }
+  bool operator()(const activation_ptr&, const activation_table::sought&) const { return true; }
 };
+
+/// Inlined, or g++ finds that it does nothing.
+[[gnu::always_inline]] inline void fetch(const void* first, std::size_t bytes) {
+  constexpr std::size_t cache_line = 64;
+  if (first == nullptr) return;
+  for (std::size_t at = 0; at < bytes + cache_line; at += cache_line)
+    __builtin_prefetch(static_cast<const char*>(first) + std::min(at, bytes));
+}
 
 }  // namespace
 
@@ -32,9 +43,26 @@ bool activation_table::has_any(ownership::shard in) const { return !shards_[in].
 
 activation_ptr activation_table::find(ownership::shard in, std::string_view key) const {
   const auto found = shards_[in].find(key);
-  if (found == shards_[in].end()) return nullptr;
-  (*found)->prefetch();
-  return *found;
+  return found != shards_[in].end() ? *found : nullptr;
+}
+
+activation_table::sought::sought(ownership::shard where, std::string_view key)
+    : in(where), hash(key_hash()(key)) {}
+
+void activation_table::prefetch(std::span<sought> coming) const {
+  constexpr std::size_t counts_bytes = 16;  // of make_shared, before the object
+  constexpr std::size_t beginning = 128;
+  for (auto& each : coming)
+    if (const auto found = shards_[each.in].find(each, each.hash); found != shards_[each.in].end())
+      each.found = found->get();
+  for (const auto& each : coming)
+    if (each.found != nullptr)
+      fetch(reinterpret_cast<const char*>(each.found) - counts_bytes, counts_bytes + sizeof(activation));
+  for (const auto& each : coming) {
+    if (each.found == nullptr) continue;
+    fetch(each.found->object(), std::min(in_.actors.object_bytes, beginning));
+    fetch(each.found->record().data(), std::min(each.found->state_bytes(), beginning));
+  }
 }
 
 std::vector<activation_ptr> activation_table::all_of(ownership::shard which) const {

@@ -8,6 +8,7 @@
 #include <list>
 #include <memory>
 #include <set>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -29,6 +30,18 @@ class activation_table {
   activation_ptr find(ownership::shard in, std::string_view key) const;
   std::vector<activation_ptr> all_of(ownership::shard which) const;
   bool has_any(ownership::shard in) const;
+
+  struct sought {
+    sought(ownership::shard where, std::string_view key);
+    ownership::shard in;
+    std::size_t hash;
+    const activation* found = nullptr;  // by the hash alone
+  };
+  /// Has the processor fetch what their turns will read, one pointer of all at a time (group prefetching:
+  /// Chen, Ailamaki, Gibbons and Mowry 2004).
+  void prefetch(std::span<sought> coming) const;
+  /// Then that is not worth its time.
+  bool fits_cache() const { return counted_.live < 4096; }
 
   /// REQUIRES: there is none of that key.
   activation_ptr add(const actor_key& key, ownership::shard in, ownership::term during, time_point now);

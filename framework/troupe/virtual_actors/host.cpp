@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <utility>
 
 #include <troupe/virtual_actors/host.hpp>
+#include <troupe/wire/catching_kj.hpp>
 
 namespace troupe::virtual_actors {
 
@@ -28,6 +30,20 @@ task<> host::dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t or
                       capnp::AnyPointer::Reader, capnp::AnyPointer::Builder) {
   const auto* const method = interface_.find(interface_id, ordinal);
   return method != nullptr ? serve(ctx, *method) : unimplemented(ctx, "this method");
+}
+
+void host::foresee_requests(std::span<serving::incoming_request* const> coming) noexcept {
+  constexpr std::size_t foreseen_max = 256;  // more would push the first ones out of the cache
+  if (keeper_.table().fits_cache()) return;
+  foreseen_.clear();
+  // Who cannot be read is told so in its turn.
+  (void)wire::catching_kj("a key", [&] {
+    for (auto* const each : coming.first(std::min(coming.size(), foreseen_max)))
+      if (const auto* const method = interface_.find(each->method().interface_id, each->method().ordinal))
+        foreseen_.emplace_back(ownership::shard_of(method->affinity(each->params())),
+                               method->key(each->params()).text);
+  });
+  keeper_.table().prefetch(foreseen_);
 }
 
 task<> host::serve(context& ctx, const method_descriptor& method) {

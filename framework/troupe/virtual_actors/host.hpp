@@ -34,12 +34,14 @@ class host final : public service {
   const interface_descriptor& interface() const override { return interface_; }
   task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                   capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) override;
+  void foresee_requests(std::span<serving::incoming_request* const> coming) noexcept override;
 
  private:
   task<> serve(context& ctx, const method_descriptor& method);
 
   const interface_descriptor& interface_;
   std::vector<duration> usual_;  // by method
+  std::vector<activation_table::sought> foreseen_;
   keeper keeper_;
 };
 
