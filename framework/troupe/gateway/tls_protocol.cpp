@@ -26,7 +26,7 @@ result<void> tls_protocol::read() {
     const kj::TlsKeypair own{kj::TlsPrivateKey(pem), kj::TlsCertificate(pem)};
     kj::TlsContext::Options how;
     how.defaultKeypair = own;
-    context_ = kj::heap<kj::TlsContext>(how);
+    context_ = kj::heap<kj::TlsContext>(kj::mv(how));
   } catch (const kj::Exception&) {
     return error{code::invalid_argument,
                  file_.path() + " has no private key with the certificate that belongs to it, in PEM"};

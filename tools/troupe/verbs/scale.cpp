@@ -68,7 +68,7 @@ void add_scale_verb(command_line& to) {
   to.verb("scale", "Starts replicas, or ends those with the highest numbers.",
           "  troupe scale cart=5\n  troupe scale cart=2 payment=3\n",
           [&common = to.common, targets] { scale(common, *targets); })
-      ->add_option("GROUP=N", *targets, "how many replicas a group should have")
+      ->add_option("SIZE", *targets, "GROUP=N: how many replicas a group should have")
       ->required();
 }
 
