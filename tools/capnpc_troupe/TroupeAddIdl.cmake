@@ -146,7 +146,8 @@ function(troupe_add_idl target)
     # The plugin that may refuse goes first: then nothing is written.
     add_custom_command(
       OUTPUT ${generated}
-      COMMAND "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
+      COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves a stale one, of which each run would warn
+        "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
         "-o${CAPNPC_CXX_EXECUTABLE}:${out}" "--src-prefix=${prefix}" ${import_options} "${schema}"
       DEPENDS ${read} troupe::capnpc-troupe
       COMMENT "Compiling ${name}"
