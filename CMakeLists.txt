@@ -11,7 +11,7 @@ option(TROUPE_EXAMPLES "Build the examples and the demo" ${PROJECT_IS_TOP_LEVEL}
 option(TROUPE_BENCHMARKS "Add the target `benchmarks`: see tools/bench_echo" OFF)
 option(TROUPE_FUZZ "Add the target `fuzzers`, for clang: see tools/fuzz" OFF)
 option(TROUPE_TOOLS "Build the command troupe and the simulator" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_INSTALL "Have rules for installing and for the Debian package" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_INSTALL "Have rules for installing and for the Debian packages" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
 
 list(PREPEND CMAKE_MODULE_PATH
@@ -26,6 +26,7 @@ find_package(xxHash REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(spdlog 1.10 REQUIRED)
 find_package(prometheus-cpp REQUIRED)
+find_package(systemd REQUIRED)
 find_package(SQLite3 3.35 REQUIRED)
 find_package(PostgreSQL REQUIRED)
 find_package(tomlplusplus 3.3 REQUIRED)
@@ -34,6 +35,8 @@ find_package(nlohmann_json 3.11 REQUIRED)
 find_package(tsl-robin-map REQUIRED)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+# What is installed belongs to libtroupe-dev unless it names another COMPONENT: tools/shipping/debian.cmake has them.
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
 # troupe_add_idl: the function that outside projects get too.
 include("${PROJECT_SOURCE_DIR}/tools/capnpc_troupe/TroupeAddIdl.cmake")
@@ -58,4 +61,5 @@ endif()
 
 if(TROUPE_INSTALL)
   include("${PROJECT_SOURCE_DIR}/framework/cmake/install.cmake")
+  include("${PROJECT_SOURCE_DIR}/tools/shipping/debian.cmake")
 endif()

@@ -26,11 +26,29 @@ foreach(row IN LISTS rows)
   endif()
 endforeach()
 
-# What an application links.
+# What an application links in this build: the rooms, statically.
 add_library(troupe_troupe INTERFACE)
 add_library(troupe::troupe ALIAS troupe_troupe)
 target_link_libraries(troupe_troupe INTERFACE troupe::node)
 target_sources(troupe_troupe INTERFACE
   FILE_SET HEADERS BASE_DIRS "${CMAKE_CURRENT_SOURCE_DIR}" FILES troupe/troupe.hpp)
-set_target_properties(troupe_troupe PROPERTIES EXPORT_NAME troupe)
-troupe_install(TARGETS troupe_troupe EXPORT troupe FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+
+# What it links by the same name where Troupe is installed: libtroupe.so, of the same objects.
+if(TROUPE_INSTALL)
+  get_property(objects GLOBAL PROPERTY TROUPE_OBJECTS)
+  add_library(troupe_shared SHARED ${objects})
+  target_compile_features(troupe_shared PUBLIC cxx_std_20)
+  target_link_libraries(troupe_shared
+    PUBLIC CAF::core CAF::io CapnProto::capnp CapnProto::capnp-rpc spdlog::spdlog
+    PRIVATE troupe::node)
+  # Calls from room to room are as direct as in a program. Variables stay one for the library and its user. Those of
+  # threads keep the general model: they are too large for the room that dlopen has for the faster one.
+  target_link_options(troupe_shared PRIVATE LINKER:-Bsymbolic-functions)
+  # Before 1.0, a minor version may change the interface.
+  set_target_properties(troupe_shared PROPERTIES OUTPUT_NAME troupe EXPORT_NAME troupe LINKER_LANGUAGE CXX
+    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  install(TARGETS troupe_shared EXPORT troupe
+    LIBRARY COMPONENT runtime NAMELINK_COMPONENT development
+    INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+  install(FILES troupe/troupe.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
+endif()

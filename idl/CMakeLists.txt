@@ -33,11 +33,8 @@ target_compile_features(troupe_idl PUBLIC cxx_std_20)
 # The generated code of an interface needs capnp-rpc, even where its RPC is never used.
 target_link_libraries(troupe_idl PUBLIC CapnProto::capnp CapnProto::capnp-rpc)
 # Generated code is included as a system's: its warnings are not ours.
-set_target_properties(troupe_idl PROPERTIES EXPORT_NAME idl SYSTEM ON CXX_CLANG_TIDY "")
+set_target_properties(troupe_idl PROPERTIES SYSTEM ON CXX_CLANG_TIDY "")
 
-troupe_install(TARGETS troupe_idl EXPORT troupe
-  ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}"
-  FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-# Beside the headers, where `import "/troupe/annotations.capnp"` looks.
-troupe_install(FILES ${schema_files} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
-set_property(GLOBAL APPEND PROPERTY TROUPE_ROOM_TARGETS troupe_idl)
+# The schemas lie beside the headers, where `import "/troupe/annotations.capnp"` looks.
+troupe_install(FILES ${generated_headers} ${schema_files} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
+set_property(GLOBAL APPEND PROPERTY TROUPE_OBJECTS $<TARGET_OBJECTS:troupe_idl>)

@@ -4,6 +4,7 @@ if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
   add_subdirectory(local_cluster)
   add_subdirectory(simulator)
   add_subdirectory(troupe)
+  add_subdirectory(shipping)
 endif()
 if(TROUPE_BENCHMARKS)
   # Not part of `all`: the tests and the demo do without.

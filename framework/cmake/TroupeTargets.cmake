@@ -60,12 +60,22 @@ endfunction()
 # troupe_add_room(<room> HEADERS <file>... [SOURCES <file>...] [LINKS <target>...] [PRIVATE_LINKS <target>...]
 #                 [PRECOMPILED <target>])
 #
-# The static library troupe_<room>, alias troupe::<room>, installed and exported. A room without sources
+# The static library troupe_<room>, alias troupe::<room>. A room without sources
 # is an interface library. LINKS may be used in the room's headers, PRIVATE_LINKS only in its sources.
 # PRECOMPILED names the target whose precompiled header the room's sources start from.
+#
+# The rooms up to `node` are installed as one shared library. One that comes after it is installed as it is, and
+# links that library there in place of the rooms.
 function(troupe_add_room room)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "PRECOMPILED" "HEADERS;SOURCES;LINKS;PRIVATE_LINKS")
   set(target troupe_${room})
+  if(TARGET troupe::node)
+    set(is_apart TRUE)
+    foreach(links arg_LINKS arg_PRIVATE_LINKS)
+      list(TRANSFORM ${links} REPLACE "^troupe::.+" "$<BUILD_INTERFACE:\\0>")
+    endforeach()
+    list(APPEND arg_LINKS $<INSTALL_INTERFACE:troupe_shared>)
+  endif()
   if(arg_SOURCES)
     add_library(${target} STATIC ${arg_SOURCES})
     set(scope PUBLIC)
@@ -83,11 +93,15 @@ function(troupe_add_room room)
     FILE_SET HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/framework" FILES ${arg_HEADERS})
   target_compile_features(${target} ${scope} cxx_std_20)
   target_link_libraries(${target} ${scope} ${arg_LINKS})
-  set_target_properties(${target} PROPERTIES EXPORT_NAME ${room})
-  troupe_install(TARGETS ${target} EXPORT troupe
-    ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}"
-    FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-  set_property(GLOBAL APPEND PROPERTY TROUPE_ROOM_TARGETS ${target})
+  if(is_apart)
+    set_target_properties(${target} PROPERTIES EXPORT_NAME ${room})
+    troupe_install(TARGETS ${target} EXPORT troupe FILE_SET HEADERS)
+  else()
+    troupe_install(FILES ${arg_HEADERS} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/${room}")
+    if(arg_SOURCES)
+      set_property(GLOBAL APPEND PROPERTY TROUPE_OBJECTS $<TARGET_OBJECTS:${target}>)
+    endif()
+  endif()
 endfunction()
 
 # troupe_add_tool(<executable> SOURCES <file>... [LINKS <target>...]): a program, in <build>/bin.

@@ -7,6 +7,7 @@ troupe_add_test(cluster
     gateway_test.cpp
     graph_test.cpp
     incidents_test.cpp
+    manual_test.cpp
     monitoring_test.cpp
     trust_test.cpp
   LINKS troupe::troupe local_cluster troupe_load nlohmann_json::nlohmann_json

@@ -6,6 +6,23 @@ add_test(NAME documentation
 troupe_limit_test(documentation LABEL cluster SECONDS 120)
 set_tests_properties(documentation PROPERTIES RUN_SERIAL ON)
 
+# With the Troupe that the test `package` has installed.
+add_test(NAME tutorial
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/typed_lines.sh" "${PROJECT_SOURCE_DIR}"
+    "${PROJECT_BINARY_DIR}/tests/package/prefix/bin" framework/docs/tutorial.md)
+troupe_limit_test(tutorial LABEL package SECONDS 240)
+set_tests_properties(tutorial PROPERTIES FIXTURES_REQUIRED installed PROCESSORS 2
+  ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER};CXXFLAGS=${CMAKE_CXX_FLAGS}")
+
+find_program(mkdocs mkdocs)
+if(mkdocs)
+  add_test(NAME site COMMAND "${mkdocs}" build --strict --config-file "${PROJECT_SOURCE_DIR}/tools/site/mkdocs.yml"
+    --site-dir "${CMAKE_CURRENT_BINARY_DIR}/site")
+  troupe_limit_test(site LABEL style)
+else()
+  message(STATUS "The site is not tested: mkdocs is not installed (tools/test --all does it)")
+endif()
+
 find_program(promtool promtool)
 if(promtool)
   add_test(NAME monitoring_rules COMMAND "${promtool}" test rules "${PROJECT_SOURCE_DIR}/examples/monitoring/rules_test.yml")

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # What the README and the examples show works as it stands there. Every line of theirs that begins with `troupe` or an
 # example's program is typed, in order, and has to succeed; where a line begins with `$`, the lines below it are what it
-# says, numbers aside. PORT is that of a running node.
+# says, numbers aside. PORT is that of a running node. A block that begins with a comment of nothing but a file's name
+# is that file; lines that build such files, or run what was built, are typed as well.
 # usage: typed_lines.sh PROJECT BIN_DIR FILE.md...
 set -uo pipefail
 
@@ -30,6 +31,9 @@ wrong() {
 
 # The blocks' lines, with an empty one after each block.
 shown() { awk '/^```/ { if (inside) print ""; inside = !inside; next } inside' "$1"; }
+write_files() {
+  awk '/^```/ { file = ""; first = NR + 1 } NR == first && /^(#|\/\/) [A-Za-z_]+[.][a-z]+$/ { file = $2 } file { print >file }' "$1"
+}
 without_numbers() { sed -E 's/[0-9a-f]+-[0-9]+/0/g; s/[0-9]+/0/g' "$1"; }
 port() { troupe ps | awk '$2 == "running" { sub(/.*:/, "", $4); print $4; exit }'; }
 
@@ -54,15 +58,16 @@ type_lines() {
       expects=
     fi
     command=$(sed -E 's/^\$ //; s/ {2,}#.*$//' <<<"$line")
-    [[ $command =~ ^(troupe|(bank|hello|policy|search|shop)_[a-z]+)' ' ]] || continue
+    [[ $command =~ ^(troupe|cmake\ (-B|--build)|build/[a-z]+|(bank|hello|policy|search|shop)_[a-z]+)' ' ]] || continue
     [[ $command == *PORT* ]] && command=${command//PORT/$(port)}
     [[ $command =~ --(listen|join) ]] && { serve "$command"; continue; }
-    timeout 30 bash -c "$command" >said 2>&1 </dev/null || wrong
+    timeout 100 bash -c "$command" >said 2>&1 </dev/null || wrong
     [[ $line == '$ '* ]] && { expects=yes; : >expected; }
   done
 }
 
 for file; do
+  write_files "$project/$file"
   type_lines < <(shown "$project/$file")
   troupe down >/dev/null 2>&1
   kill "${servers[@]}" 2>/dev/null

@@ -82,6 +82,7 @@ function libraries_of(path) {
   if (path ~ /^prometheus\//) return "prometheus"
   if (path == "sqlite3.h") return "sqlite"
   if (path == "libpq-fe.h") return "postgres"
+  if (path ~ /^systemd\//) return "systemd"
   if (path ~ /^openssl\//) return "openssl"
   if (path ~ /^xxh(ash|3)[.]h$/) return "xxhash"
   if (path == "arpa/inet.h") return "addresses system"

@@ -5,10 +5,13 @@
 #include <thread>
 
 #include <doctest/doctest.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <troupe/node/node.hpp>
+#include <troupe/node/service_manager.hpp>
 
 #include "forked.hpp"
 #include "service/lab.hpp"
@@ -35,7 +38,64 @@ void signal_later(int which) {
   }).detach();
 }
 
+/// What systemd is to this process, and to those that it forks.
+class systemd_double {
+ public:
+  systemd_double() {
+    const auto name = "troupe-test-" + std::to_string(::getpid());
+    sockaddr_un where{.sun_family = AF_UNIX};
+    name.copy(where.sun_path + 1, name.size());
+    const auto size = static_cast<socklen_t>(sizeof where.sun_family + 1 + name.size());
+    REQUIRE(::bind(socket_, reinterpret_cast<const sockaddr*>(&where), size) == 0);
+    ::setenv("NOTIFY_SOCKET", ("@" + name).c_str(), 1);
+    ::setenv("WATCHDOG_USEC", "30000000", 1);
+  }
+  ~systemd_double() {
+    ::unsetenv("NOTIFY_SOCKET");
+    ::unsetenv("WATCHDOG_USEC");
+    ::close(socket_);
+  }
+
+  std::string next(int flags = MSG_DONTWAIT) const {
+    char text[64] = {};
+    (void)::recv(socket_, text, sizeof text - 1, flags);
+    return text;
+  }
+  void await(const std::string& text) const {
+    while (next(0) != text) continue;
+  }
+
+ private:
+  int socket_ = ::socket(AF_UNIX, SOCK_DGRAM, 0);
+};
+
 }  // namespace
+
+TEST_CASE("systemd hears that a program is ready, that it lives, and that it stops") {
+  const systemd_double systemd;
+  const auto seen = end_of_run(lab::options_of("one"), [&](node&) {
+    std::thread([&] {
+      systemd.await("READY=1");
+      systemd.await("WATCHDOG=1");
+      ::kill(::getpid(), SIGTERM);
+    }).detach();
+  });
+  CHECK(seen.status == 0);
+  systemd.await("STOPPING=1");
+}
+
+TEST_CASE("the watchdog hears nothing while the event loop stands still") {
+  const systemd_double systemd;
+  std::function<void()> waiting;
+  service_manager manager([&](std::function<void()> turn) { waiting = std::move(turn); });
+  manager.vouch();
+  CHECK(systemd.next() == "WATCHDOG=1");
+  manager.vouch();
+  CHECK(systemd.next().empty());
+  waiting();
+  manager.vouch();
+  CHECK(systemd.next() == "WATCHDOG=1");
+}
 
 TEST_CASE("SIGTERM and SIGINT end a program well") {
   for (const int stop : {SIGTERM, SIGINT}) {

@@ -22,7 +22,7 @@ function(build_and_use name compiler kind)
   set(made "${project}/${name}")
   step("${CMAKE_COMMAND}" -S "${project}" -B "${made}" -G "${generator}"
     "-DCMAKE_PREFIX_PATH=${prefix}" "-DCMAKE_CXX_COMPILER=${compiler}" "-DCMAKE_CXX_FLAGS=${flags}"
-    "-DCMAKE_BUILD_TYPE=${kind}")
+    "-DCMAKE_BUILD_TYPE=${kind}" ${ARGN})
   step("${CMAKE_COMMAND}" --build "${made}")
   step("${made}/pkg_config_user")
   step("${CMAKE_CTEST_COMMAND}" --test-dir "${made}" --output-on-failure)
@@ -38,10 +38,11 @@ function(build_and_use name compiler kind)
   endif()
 endfunction()
 
+step("${prefix}/${libdir}/troupe/examples/hello/hello_greeter" --help)  # it finds the library
 build_and_use("debug" "${compiler}" Debug)
 find_program(clang clang++)
 if(clang AND NOT flags AND NOT clang STREQUAL compiler)
-  build_and_use("release by clang" "${clang}" Release)
+  build_and_use("release by clang" "${clang}" Release -Dcapnproto_first=ON)
 endif()
 
 # By its sources, in a build that has targets of the same names: nothing of Troupe's is installed with it.

@@ -20,7 +20,7 @@ import source_tree
 EXCEPTIONS = "tools/checks/names_exceptions.txt"
 HISTORY = {"framework/docs/changelog.md", EXCEPTIONS, "LICENSE"}
 OUTSIDE = {"std", "caf", "kj", "capnp", "doctest", "Catch", "CLI", "toml", "spdlog", "fmt", "nlohmann", "tsl"}
-OUTSIDE |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake's targets
+OUTSIDE |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "systemd", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake's targets
 
 EXTENSIONS = "hpp|cpp|def|capnp|md|sh|bash|toml|cmake|txt|py|in"
 PATH = re.compile(rf"(?<![\w/.<>${{@*-])(?:\./)?((?:[\w.*-]+/)*[\w*-]+\.(?:{EXTENSIONS})|"

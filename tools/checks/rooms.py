@@ -21,13 +21,13 @@ DOCUMENT = "framework/docs/architecture.md"
 HEAD = "| room | its subject | may include | libraries |"
 LINKS = {"CAF": "caf", "CapnProto": "capnp", "spdlog": "spdlog", "OpenSSL": "openssl", "xxHash": "xxhash",
          "CLI11": "cli", "tomlplusplus": "toml", "nlohmann_json": "json", "tsl": "tsl",
-         "prometheus-cpp": "prometheus", "SQLite": "sqlite", "PostgreSQL": "postgres"}
+         "prometheus-cpp": "prometheus", "SQLite": "sqlite", "PostgreSQL": "postgres", "systemd": "systemd"}
 PRECOMPILED = {"caf", "capnp", "spdlog"}
 INCLUDES = [(r"caf/", "caf"), (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
             (r"spdlog/|fmt/", "spdlog"), (r"openssl/", "openssl"), (r"xxh", "xxhash"), (r"CLI/", "cli"),
             (r"tsl/", "tsl"),
             (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"prometheus/", "prometheus"), (r"arpa/inet\.h$", "addresses"),
-            (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"),
+            (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"), (r"systemd/", "systemd"),
             (r"(sys|netinet|net|arpa|linux)/|\w+\.h$", "system")]
 
 

@@ -37,5 +37,5 @@ target_link_libraries(troupe_simulator
 troupe_set_warnings(troupe_simulator)
 
 troupe_add_tool(troupe_sim SOURCES main.cpp LINKS troupe_simulator)
-troupe_install(TARGETS troupe_sim RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")
-troupe_install(DIRECTORY scenarios/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/scenarios")
+troupe_install(TARGETS troupe_sim RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)
+troupe_install(DIRECTORY scenarios/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/scenarios" COMPONENT command)

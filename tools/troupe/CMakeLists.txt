@@ -8,7 +8,7 @@ set(verbs
   members rtt join leave services wait stats top graph explain calls trace tap
   actors where inspect store
   fault drain policy keys certs can
-  options sim)
+  options sim docs man completion)
 
 # From that list: add_verbs, which main calls.
 set(declarations "")
@@ -46,4 +46,4 @@ troupe_add_tool(troupe_command
   LINKS local_cluster troupe_simulator troupe::troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
 target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
-troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")
+troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

@@ -43,6 +43,7 @@ troupe_add_room(node
     options_file.cpp
     program_options.cpp
     run.cpp
+    service_manager.cpp
     spans.cpp
     stderr_sink.cpp
     ${generated_admin}
@@ -50,6 +51,6 @@ troupe_add_room(node
     troupe::service troupe::calling troupe::serving troupe::gossip troupe::crypto troupe::base troupe::idl
   # CLI11 is headers only: building the room needs it, using the room does not.
   PRIVATE_LINKS $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>
-    tomlplusplus::tomlplusplus spdlog::spdlog prometheus-cpp::core)
+    tomlplusplus::tomlplusplus spdlog::spdlog prometheus-cpp::core systemd::systemd)
 target_compile_definitions(troupe_node PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")

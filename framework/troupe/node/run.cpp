@@ -14,6 +14,7 @@
 
 #include <troupe/node/body.hpp>
 #include <troupe/node/node.hpp>
+#include <troupe/node/service_manager.hpp>
 
 namespace troupe {
 
@@ -69,9 +70,10 @@ void give_back_memory() {
 
 /// Until a signal, or an order. The thread has nothing else to do meanwhile. `stopped`: whether the program
 /// has stopped its node itself.
-void wait_for_end(const std::function<bool()>& stopped) {
+void wait_for_end(const std::function<bool()>& stopped, service_manager& manager) {
   constexpr int tidy_every = 10;  // seconds
   for (int seconds = 1; !stopped(); ++seconds) {
+    manager.vouch();
     timespec until{};
     ::clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += 1;
@@ -110,6 +112,7 @@ class program_run {
       node serving(said_->options);
       serving.body_->arguments = said_->arguments;
       serving.when_asked_to_stop([](const std::string&) { ::sem_post(&end_wanted); });
+      service_manager manager(serving.body_->gossip().posting());
       setup(serving);
       if (const auto unread = unread_option(said_->arguments);
           !unread.empty() && !serving.body_->arguments_read)
@@ -117,9 +120,13 @@ class program_run {
                         bad_command_line);
       handle_stop_signals();
       serving.ready();
-      wait_for_end([&serving] { return serving.body_->stopped(); });
-      restore_stop_signals();
+      service_manager::say_ready();
+      wait_for_end([&serving] { return serving.body_->stopped(); }, manager);
+      service_manager::say_stopping();
       (void)serving.stop();
+      // Not earlier: a first signal that follows an order to drain, as that of Kubernetes does, lets it
+      // drain.
+      restore_stop_signals();
       return serving.body_->barred ? complain(program_, serving.body_->stop_reason, failed) : ended;
     } catch (const std::exception& problem) {
       return complain(program_, problem.what(), failed);

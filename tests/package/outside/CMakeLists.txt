@@ -2,6 +2,10 @@
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES CXX)
 
+if(capnproto_first)
+  enable_language(C)  # for its own package file
+  find_package(CapnProto REQUIRED)
+endif()
 find_package(troupe REQUIRED)
 find_package(CapnProto REQUIRED)
 find_package(doctest REQUIRED)

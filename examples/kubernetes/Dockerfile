@@ -1,0 +1,17 @@
+# An image of a project that `troupe new` has written, with Troupe's packages in its folder packages/.
+FROM debian:12-slim AS runtime
+COPY packages/libtroupe0*.deb packages/troupe_*.deb /packages/
+RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb && rm -r /var/lib/apt/lists/*
+
+FROM runtime AS build
+COPY packages/libtroupe-dev_*.deb /packages/
+RUN apt-get update && apt-get install -y --no-install-recommends /packages/libtroupe-dev_*.deb g++ cmake make
+COPY . /source
+RUN cmake -S /source -B /build -DCMAKE_BUILD_TYPE=Release && cmake --build /build --target greeter -j "$(nproc)"
+
+FROM runtime
+COPY --from=build /build/greeter /usr/local/bin/
+USER 65534:65534
+EXPOSE 7000/tcp 7000/udp 9100/tcp
+# No shell before it: the node itself has to get SIGTERM.
+ENTRYPOINT ["greeter"]

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# What is installed beside the command, each part read by the program that it is for, where that is there.
+# usage: shipped.sh PREFIX
+set -eux
+PATH=$1/bin:$PATH
+cd "$1/share"
+
+troupe docs deploying | grep '^# Deploying'
+. bash-completion/completions/troupe
+COMP_LINE='troupe dra --why' COMP_POINT=10 _troupe
+[ "${COMPREPLY[*]}" = drain ]
+if command -v zsh; then
+  zsh -fc '_describe() { print -l ${(P)2} }; words=(troupe sim ""); CURRENT=3; . zsh/*/_troupe' | grep '^balance:'
+fi
+if command -v fish; then
+  fish --no-config -c 'source fish/*/troupe.fish; complete -C "troupe sim "' | grep '^balance'
+fi
+if command -v groff; then
+  [ -z "$(zcat man/man1/* | groff -k -man -Tutf8 -z -ww -Wbreak 2>&1)" ]
+fi

@@ -1,0 +1,58 @@
+"""For mkdocs: the pages link to examples, schemas and headers of the tree, and these become pages below tree/.
+
+So one text has working links in a checkout and on the site.
+"""
+
+import os
+import re
+from pathlib import Path
+
+from mkdocs.structure.files import File
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+DOCS = ROOT / "framework/docs"
+LINK = re.compile(r"(?<=\]\()[\w./@-]+(?=[#)])")
+API = "reference/annotated.html"
+
+
+def target_of(link, source):
+    """The file that is meant. None where there is none: C++ has brackets before parentheses, too."""
+    target = (source.parent / link).resolve()
+    return target if target.is_file() else None
+
+
+def page_of(source):
+    if source.is_relative_to(DOCS):
+        return source.relative_to(DOCS)
+    return Path("tree", str(source.relative_to(ROOT)).lstrip(".").removesuffix(".md") + ".md")
+
+
+def on_files(files, config):
+    def add(place, source):
+        file = File(str(place), config.docs_dir, config.site_dir, config.use_directory_urls)
+        file.abs_src_path = str(source)
+        files.append(file)
+
+    add("site.css", HERE / "site.css")
+    add(API, os.devnull)  # for the navigation: Doxygen writes it afterwards
+    sources = sorted(DOCS.rglob("*.md"))
+    for source in sources:  # which grow meanwhile
+        for link in LINK.findall(source.read_text()) if source.suffix == ".md" else []:
+            target = target_of(link, source)
+            if target and target not in sources:
+                sources.append(target)
+                add(page_of(target), target)
+    return files
+
+
+def on_page_read_source(page, config):
+    source = Path(page.file.abs_src_path)
+    if source.suffix != ".md":
+        return f"# {source.relative_to(ROOT)}\n\n````{source.suffix[1:].replace('hpp', 'cpp')}\n{source.read_text()}````\n"
+
+    def on_site(link):
+        target = target_of(link.group(), source)
+        return os.path.relpath(page_of(target), page_of(source).parent) if target else link.group()
+
+    return LINK.sub(on_site, source.read_text())
