@@ -71,7 +71,7 @@ class kernel {
   ~kernel() = default;
 
  private:
-  [[gnu::tls_model("initial-exec")]] static constinit thread_local kernel* of_thread;
+  static constinit thread_local kernel* of_thread;
 };
 
 }  // namespace troupe::transport
