@@ -1,6 +1,7 @@
 # The schema compiler's plugin, the command, the simulator, the demo.
 add_subdirectory(capnpc_troupe)
 if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
+  add_subdirectory(idl_check)
   add_subdirectory(local_cluster)
   add_subdirectory(simulator)
   add_subdirectory(troupe)

@@ -29,10 +29,10 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # The schema of a service that this node serves: its interface and everything the interface names.
   # NOT_FOUND when this node does not serve it.
 
-  explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64)
+  explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64, interfaceId :UInt64 = 0)
       -> (explanation :Explanation) $Troupe.safety(readOnly);
   # How this node's router sees the replicas of a service, for calls of one method (its ordinal); `keyed`: with that hash
-  # of their affinity key.
+  # of their affinity key. With the id of the interface that declares the method, replicas that lack it are shown so.
 
   links @5 () -> (links :List(LinkInfo), counters :List(Counter)) $Troupe.safety(readOnly);
   # This node's connections, and everything that it counts.

@@ -151,6 +151,11 @@ struct Service {
   interfaceId @1 :UInt64;
   weight @2 :UInt32;
   # 1 to 10,000.
+
+  methods @3 :List(UInt64);
+  # Which methods it has, as runs of keys, ascending: the first key of a run, the one behind its last, and so on. A key
+  # is the id of the interface that declares a method, plus its ordinal. Empty: not told, by the release of the node or
+  # of one that passed this on.
 }
 
 enum SyncKind {

@@ -9,6 +9,7 @@ troupe_add_test(base
     ids_test.cpp
     latest_test.cpp
     matches_test.cpp
+    method_set_test.cpp
     name_test.cpp
     nearest_name_test.cpp
     option_list_test.cpp

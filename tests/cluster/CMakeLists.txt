@@ -10,10 +10,14 @@ troupe_add_test(cluster
     manual_test.cpp
     monitoring_test.cpp
     trust_test.cpp
-  LINKS troupe::troupe local_cluster troupe_load nlohmann_json::nlohmann_json
+    upgrade_test.cpp
+  LINKS troupe::troupe idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL)
 troupe_add_idl(troupe_test_cluster
   ../../examples/feed/feed.capnp ../../examples/hello/hello.capnp ../../examples/search/search.capnp
   ../../examples/shop/shop.capnp ../service/store.capnp)
 add_dependencies(troupe_test_cluster troupe_command bank_branch
   feed_ticker hello_greeter policy_desk policy_ask search_shard search_front shop_cart shop_inventory shop_office shop_payment)
+
+troupe_add_tool(troupe_understudy SOURCES understudy.cpp LINKS idl_check)
+add_dependencies(troupe_test_cluster troupe_understudy)

@@ -18,6 +18,7 @@ troupe_add_test(routing
     node_table_test.cpp
     options_test.cpp
     recent_calls_test.cpp
+    releases_test.cpp
     router_test.cpp
     schedule_test.cpp
     service_options_test.cpp

@@ -265,7 +265,7 @@ TEST_CASE("as long as nobody has more replicas than the aperture there is nothin
   parts.links.windows().open(parts.echo, parts.out);
   parts.links.windows().move_soon(parts.now);
   CHECK(parts.links.windows().next_deadline() == never);
-  CHECK_FALSE(parts.links.windows().reach_beyond(parts.echo, parts.now, parts.out));
+  CHECK_FALSE(parts.links.windows().reach_beyond(parts.echo, 0, parts.now, parts.out));
 }
 
 TEST_CASE("windows move 100 ms after a change, or with the next tick when they must") {

@@ -5,6 +5,7 @@ troupe_add_test(service
     elsewhere_test.cpp
     handlers_test.cpp
     interceptor_test.cpp
+    interface_test.cpp
     resumption_test.cpp
     stream_test.cpp
     task_test.cpp
@@ -12,4 +13,4 @@ troupe_add_test(service
     when_all_test.cpp
   LINKS troupe::troupe
   SECONDS 120)
-troupe_add_idl(troupe_test_service feed.capnp lab.capnp odd_names.capnp ring.capnp store.capnp)
+troupe_add_idl(troupe_test_service feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp)

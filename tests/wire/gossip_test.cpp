@@ -48,8 +48,9 @@ update update_of(random_source& random) {
   registration document{random(), text_of(random, 0, zone_bytes_max), {}};
   const auto services = random.below(6);
   for (std::uint32_t i = 0; i < services; ++i)
-    document.services.push_back(
-        {text_of(random, 1, service_name_bytes_max), random(), 1 + random.below(weight_max)});
+    document.services.push_back({text_of(random, 1, service_name_bytes_max), random(),
+                                 1 + random.below(weight_max),
+                                 i % 2 == 0 ? method_set() : method_set::of({i, 7, 8})});
   what.document = shared(std::move(document));
   return what;
 }
@@ -224,6 +225,8 @@ TEST_CASE("a message beyond a bound is refused whole") {
   CHECK(offering("", {{"", 1, 1}}));
   CHECK(offering("", {{std::string(129, 'x'), 1, 1}}));
   CHECK(offering("", {{"x", 1, 0}}));
+  CHECK(offering("", {{"x", 1, 1, {{1, 2, 3}}}}));
+  CHECK(offering("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
   CHECK(offering("", std::vector<service_entry>(1025, {"x", 1, 1})));
   CHECK(wire::decode_packet(std::vector<std::byte>(70'000), ours).error().code == code::resource_exhausted);
   CHECK_FALSE(wire::decode_packet({}, ours));

@@ -112,6 +112,22 @@ std::vector<substitution> names_of(const service_interface& one, std::size_t ind
 
 // The service base ------------------------------------------------------------------------------------
 
+// The address of a method that is not overridden has the base's type. Where it cannot be taken (private,
+// overloaded) the class has one of its own.
+std::string emit_left_out(const service_interface& one) {
+  if (one.methods.empty()) return "";
+  std::string text = R"(
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return std::array{
+)";
+  for (std::size_t i = 0; i < one.methods.size(); ++i)
+    text += filled(
+        "        requires { { &Served_::$method$ } -> std::same_as<decltype(&$class$::$method$)>; },\n",
+        names_of(one, i));
+  return text + "    };\n  }\n";
+}
+
 std::string emit_service_class(const service_interface& one) {
   std::string text = filled(R"(/// Derive from this to serve "$service$".
 class $class$ : public ::troupe::$kind$ {
@@ -134,7 +150,7 @@ class $class$ : public ::troupe::$kind$ {
 )",
                names_of(one, i));
   }
-  return text + (one.methods.empty() ? "" : "\n") +
+  return text + emit_left_out(one) +
          filled(R"(  static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -268,30 +284,25 @@ std::string emit_service_source(const service_interface& one) {
 
 // The client ------------------------------------------------------------------------------------------
 
-std::string argument_list(const method& one) {
+std::string argument_list(const std::vector<argument>& plain) {
   std::string text;
-  for (const auto& argument : *one.plain)
+  for (const auto& argument : plain)
     text += (text.empty() ? "" : ", ") + argument.cpp_type + " " + argument.name;
   return text;
 }
 
-std::string argument_list_after_context(const method& one) {
-  return "const ::troupe::context& ctx" + (one.plain->empty() ? "" : ", " + argument_list(one));
+std::string argument_list_after_context(const std::vector<argument>& plain) {
+  return "const ::troupe::context& ctx" + (plain.empty() ? "" : ", " + argument_list(plain));
 }
 
 std::string emit_client_method(const service_interface& one, std::size_t index) {
   const auto& method = one.methods[index];
   auto names = names_of(one, index);
   std::string text = filled("\n  /// $name$ @$ordinal$\n", names);
-  if (method.plain) {
-    names.emplace_back("plain", argument_list(method));
-    names.emplace_back("plain_after_ctx", argument_list_after_context(method));
-    text += filled(R"(  $call$ $method$($plain$) const;
-  $call$ $method$($plain_after_ctx$) const;
-)",
-                   names);
-    if (method.plain->empty()) return text;
-  }
+  for (const auto& plain : method.plain)
+    for (const auto& arguments : {argument_list(plain), argument_list_after_context(plain)})
+      text += filled("  $call$ $method$(", names) + arguments + ") const;\n";
+  if (!method.has_builder_form) return text;
   return text + filled(R"(  template <::troupe::params_builder<$params$> Build>
   $call$ $method$(Build&& build) const {
     return $start$(
@@ -324,12 +335,12 @@ class client<$type$> : public ::troupe::client_base {
   return text + "};\n\n";
 }
 
-std::string emit_plain_body(const service_interface& one, std::size_t index, const std::string& arguments,
+std::string emit_plain_body(const service_interface& one, std::size_t index,
+                            const std::vector<argument>& plain, const std::string& arguments,
                             const std::string& context) {
   auto names = names_of(one, index);
   names.emplace_back("arguments", arguments);
   names.emplace_back("context", context);
-  const auto& plain = *one.methods[index].plain;
   std::string text = filled(R"($call$ client<$type$>::$method$($arguments$) const {
   return $start$(
       descriptor(), descriptor().methods[$index$], $context$, )",
@@ -348,12 +359,11 @@ std::string emit_plain_body(const service_interface& one, std::size_t index, con
 
 std::string emit_client_source(const service_interface& one) {
   std::string text;
-  for (std::size_t i = 0; i < one.methods.size(); ++i) {
-    const auto& method = one.methods[i];
-    if (!method.plain) continue;
-    text += emit_plain_body(one, i, argument_list(method), "nullptr");
-    text += emit_plain_body(one, i, argument_list_after_context(method), "&ctx");
-  }
+  for (std::size_t i = 0; i < one.methods.size(); ++i)
+    for (const auto& plain : one.methods[i].plain) {
+      text += emit_plain_body(one, i, plain, argument_list(plain), "nullptr");
+      text += emit_plain_body(one, i, plain, argument_list_after_context(plain), "&ctx");
+    }
   return text;
 }
 

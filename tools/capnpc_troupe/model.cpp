@@ -264,7 +264,7 @@ class schema_reader {
         names_.node(proto.getParamStructType()), [&self](const char* field) { return self.parameter(field); },
         self.file);
     read_positions(proto, self, one);
-    one.plain = read_plain(names_.node(proto.getParamStructType()));
+    read_plain(names_.node(proto.getParamStructType()), one);
     read_affinity(proto, self, one);
     const auto declared = wire::read_traits(owner.getAnnotations(), proto.getAnnotations());
     for (const auto& problem : declared.problems_of_method) report(self.file, self.path, problem);
@@ -398,23 +398,27 @@ class schema_reader {
              "a capability cannot be sent (" + *found + "); send the name of a service or an id instead");
   }
 
-  std::optional<std::vector<argument>> read_plain(schema::Node::Reader params) const {
-    if (params.getScopeId() != 0) return std::nullopt;
-    std::vector<argument> answer;
+  // Overloads and not default arguments: what is left out is not set, so Cap'n Proto alone knows the values.
+  void read_plain(schema::Node::Reader params, method& into) const {
+    if (params.getScopeId() != 0) return;
+    into.plain.emplace_back();
+    std::vector<argument> so_far;
+    bool all_are_plain = true;
     for (const auto field : params.getStruct().getFields()) {
-      if (!field.isSlot()) return std::nullopt;
       const auto type = field.getSlot().getType();
       if (type.isVoid() || is_stream(field)) continue;
       argument one;
       one.name = identifier(member_name(field), taken_arguments);
       one.member = title_case(member_name(field));
       one.cpp_type = argument_type(names_, type);
-      if (one.cpp_type.empty()) return std::nullopt;
+      if (one.cpp_type.empty()) all_are_plain = false;
       if (type.isText()) one.passing = argument::passing::text;
       if (type.isData()) one.passing = argument::passing::data;
-      answer.push_back(std::move(one));
+      so_far.push_back(std::move(one));
+      if (!field.getSlot().getHadExplicitDefault()) into.plain.clear();
+      if (all_are_plain) into.plain.push_back(so_far);
     }
-    return answer;
+    into.has_builder_form = !so_far.empty();
   }
 
   // The fields' getters in generated code: "getOwner().getId()".

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,8 +35,9 @@ struct method {
   std::string results;  // "::shop::Cart::DeleteResults"
   std::string item;     // "::shop::Event", of its stream of results; empty where it has none
   std::string sent;     // the same of its stream of parameters
-  /// No value: only the builder form. Empty: no parameters at all.
-  std::optional<std::vector<argument>> plain;
+  /// Its forms with plain arguments, the shortest first: those with a default may be left out from the end.
+  std::vector<std::vector<argument>> plain;
+  bool has_builder_form = true;  // false: there is nothing to fill
   rpc::method_traits traits;
   /// "getUser()", the way from the parameters' reader to the key; empty where there is none.
   std::string affinity;

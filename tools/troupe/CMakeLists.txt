@@ -4,7 +4,7 @@
 # `troupe --help` should show it.
 set(verbs
   up ps kill pause resume down restart scale logs
-  call describe gateway
+  call describe idl gateway
   members rtt join leave services wait stats top graph explain calls trace tap
   actors where inspect store
   fault drain policy keys certs can
@@ -43,7 +43,7 @@ troupe_add_tool(troupe_command
     remembered_call.cpp
     ${verb_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp"
-  LINKS local_cluster troupe_simulator troupe::troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
+  LINKS idl_check local_cluster troupe_simulator troupe::troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
 target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 
 #include "ask_all.hpp"
 #include "local_cluster/readiness.hpp"
@@ -149,14 +150,19 @@ connection::target connection::target_of(const std::string& name) const {
 }
 
 reflection::interface_view connection::describe(const std::string& service) const {
-  auto asked = serving(service);
-  if (asked.size() > describers_max) asked.resize(describers_max);
-  const auto told = ask_any(asked, [&](const auto& one) {
-    return admin().describe(service).on(one.self.node).within(describe_within);
-  });
-  if (!told)
-    throw stopped(failed, "nobody who serves " + service + " tells its schema: " + told.error().text);
-  return take(reflection::interface_view::load(service, told->getInterfaceId(), told->getNodes()));
+  std::map<membership::growth, std::vector<membership::member>, std::greater<>> by_growth;
+  for (const auto& one : serving(service)) by_growth[growth_of(one, service)].push_back(one);
+  std::string problem;
+  for (auto& [growth, asked] : by_growth) {
+    if (asked.size() > describers_max) asked.resize(describers_max);
+    const auto told = ask_any(asked, [&](const auto& one) {
+      return admin().describe(service).on(one.self.node).within(describe_within);
+    });
+    if (told)
+      return take(reflection::interface_view::load(service, told->getInterfaceId(), told->getNodes()));
+    problem = told.error().text;
+  }
+  throw stopped(failed, "nobody who serves " + service + " tells its schema: " + problem);
 }
 
 }  // namespace troupe::command

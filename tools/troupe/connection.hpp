@@ -56,7 +56,8 @@ class connection {
   };
   target target_of(const std::string& name) const;
 
-  /// The schema of a service, from the first of those serving it that answers. Throws stopped.
+  /// The schema of a service, from the first of those serving it that answers, the newest release first.
+  /// Throws stopped.
   reflection::interface_view describe(const std::string& service) const;
 
   troupe::client<admin::Admin> admin() const { return observer_->client<admin::Admin>(); }

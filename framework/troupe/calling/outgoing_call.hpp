@@ -55,12 +55,13 @@ class outgoing_call final : public actor::returned_call {
 
   std::string_view service;
   std::string_view method;
+  std::uint64_t method_key = 0;  // wire::method_address::key
   std::uint16_t ordinal = 0;     // of the method
+  bool comes_back = false;       // as wire::attempt_head has it
   std::string_view policy;       // that the interface declares; empty: none. As `service`
   rpc::method_traits traits;     // the method's, until the caller says otherwise; time runs from submission
   time_point not_after = never;  // the deadline of the handler that makes the call
   time_point chain_began{};      // when the outermost call of its chain was made; not set: it is that
-  bool comes_back = false;       // as wire::attempt_head has it
   std::optional<std::uint64_t> affinity;
   node_id only;
   rpc::trace_context trace;  // that it goes on with; none: it begins one

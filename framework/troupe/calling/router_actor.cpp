@@ -136,6 +136,7 @@ void router_actor::begin_call(call_ptr call, time_point now) {
     spec.trace = {.high = mix(shared_.self.node().value ^ shared_.self.epoch().value), .low = mix(++traces_)};
   routing::call_spec asked{.service = core_.intern(spec.service),
                            .method = spec.ordinal,
+                           .method_key = spec.method_key,
                            .traits = spec.traits,
                            .trace = spec.trace,
                            .level = spec.trace.level(actor::wall_seconds()),

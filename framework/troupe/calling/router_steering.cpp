@@ -43,15 +43,16 @@ class guarded_policy final : public balance::policy {
 }  // namespace
 
 void router_actor::explain(std::string service, std::optional<std::uint32_t> method,
-                           std::optional<std::uint64_t> key, std::function<void(result<service_view>)> take) {
-  post([this, service = std::move(service), method, key, take = std::move(take)] {
+                           std::uint64_t interface_id, std::optional<std::uint64_t> key,
+                           std::function<void(result<service_view>)> take) {
+  post([this, service = std::move(service), method, interface_id, key, take = std::move(take)] {
     // Not interned here: names that anybody makes up would stay for good.
     if (!core_.knows(service)) return take(nobody_knows(service));
     const auto ref = core_.intern(service);
     service_view seen;
     seen.times = core_.times_of(ref);
     seen.method = method ? *method : seen.times.empty() ? 0 : seen.times.front().method;
-    seen.replicas = core_.explain(ref, actor::now(), seen.method, key);
+    seen.replicas = core_.explain(ref, actor::now(), seen.method, key, interface_id);
     take(std::move(seen));
   });
 }

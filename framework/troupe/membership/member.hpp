@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/time.hpp>
@@ -27,6 +28,11 @@ struct member {
   bool degraded = false;           // packets to or from it get lost, say enough independent observers
   std::vector<node_id> observers;  // who says so, also while they are too few
 };
+
+/// How far a service's interface has grown at a member: the ordinal behind the last of the interface's own
+/// methods that it has, and how many it has in all. During an upgrade the furthest is asked for the schema.
+using growth = std::pair<std::uint64_t, std::uint64_t>;
+growth growth_of(const member& at, std::string_view service);
 
 /// Why the actor is told of a member. Every change is one event, and `subject` is the new truth whole.
 enum class event_kind : std::uint8_t {

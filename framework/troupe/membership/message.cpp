@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t word = 8;
 constexpr std::size_t update_fixed = 11 * word;       // 8 of data, 3 pointers
 constexpr std::size_t registration_fixed = 3 * word;  // 1 of data, 2 pointers
-constexpr std::size_t service_fixed = 3 * word;       // 2 of data, 1 pointer
+constexpr std::size_t service_fixed = 4 * word;       // 2 of data, 2 pointers
 constexpr std::size_t list_tag = word;
 
 /// A text ends with a zero byte and is padded to whole words.
@@ -63,7 +63,8 @@ bool operator==(const update& one, const update& other) {
 
 std::size_t size_bound(const registration& document) {
   std::size_t bytes = registration_fixed + text_bytes(document.zone.size()) + list_tag;
-  for (const auto& service : document.services) bytes += service_fixed + text_bytes(service.name.size());
+  for (const auto& service : document.services)
+    bytes += service_fixed + text_bytes(service.name.size()) + service.methods.bounds.size() * word;
   return bytes;
 }
 
@@ -81,7 +82,7 @@ std::size_t size_bound(const packet& what) {
 bool is_sensible(const registration& document) {
   const auto sensible_service = [](const service_entry& service) {
     return is_name(service.name, service_name_bytes_max) && service.weight >= 1 &&
-           service.weight <= weight_max;
+           service.weight <= weight_max && service.methods.is_sensible();
   };
   return is_zone(document.zone) && document.services.size() <= services_max &&
          std::all_of(document.services.begin(), document.services.end(), sensible_service);

@@ -10,6 +10,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/method_set.hpp>
 
 namespace troupe::membership {
 
@@ -28,6 +29,7 @@ struct service_entry {
   std::string name;                // "shop.Cart"; 1 to 128 bytes
   std::uint64_t interface_id = 0;  // Cap'n Proto's id of the interface
   std::uint32_t weight = 100;      // static share for weighted policies; 1 to 10,000
+  method_set methods;
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 

@@ -104,7 +104,7 @@ struct options {
   std::size_t graves_max = 10'000;
 
   /// A document that does not fit into a packet travels by stream, so larger ones spread slower.
-  std::size_t registration_bytes_max = 8192;
+  std::size_t registration_bytes_max = 16'384;
 
   /// Afterwards only its tombstone is left: a partition that lasts longer heals by the seeds only. Serf's
   /// reconnect timeout.

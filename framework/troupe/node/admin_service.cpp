@@ -109,9 +109,8 @@ task<> admin_service::explain(context& ctx, ExplainParams::Reader params, Explai
   std::optional<std::uint64_t> key;
   if (params.getKeyed()) key = params.getKey();
   auto asked = ask<result<calling::router_actor::service_view>>(
-      [this, method, key, service = text_of(params.getService())](auto take) {
-        of_.router().explain(service, method, key, std::move(take));
-      });
+      [this, method, interface = params.getInterfaceId(), key, service = text_of(params.getService())](
+          auto take) { of_.router().explain(service, method, interface, key, std::move(take)); });
   const auto told = co_await asked;
   if (!told) co_return ctx.fail(told.error());
   write_explanation(results.initExplanation(), *told, actor::now());

@@ -304,7 +304,7 @@ result<void> node::body::host(const interface_descriptor& interface, const hosti
     return error{code::failed_precondition, "an observer hosts no services: start the node as a member"};
   if (const auto sound = hosting::list().check(how); !sound)
     return error{code::invalid_argument, name + ": " + sound.error().text};
-  if (auto room = has_room_for({name, interface.id, how.weight}); !room) return room;
+  if (auto room = has_room_for({name, interface.id, how.weight, interface.implemented()}); !room) return room;
   serving::service_spec spec{
       name, interface.id, how,
       [make = std::move(make), door = port, log = handlers_log_, name, interceptors = options.interceptors] {
@@ -324,7 +324,8 @@ result<void> node::body::host(const interface_descriptor& interface, const hosti
 std::vector<membership::service_entry> node::body::offered() const {
   std::vector<membership::service_entry> all;
   const std::lock_guard lock(services_mutex_);
-  for (const auto& [name, hosted] : services_) all.push_back({name, hosted.first->id, hosted.second});
+  for (const auto& [name, hosted] : services_)
+    all.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented()});
   return all;
 }
 

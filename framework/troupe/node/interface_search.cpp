@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -25,11 +26,13 @@ error nobody_serves(const std::string& service, const std::vector<std::string>& 
 }
 
 std::vector<node_id> serving_nodes(const std::vector<membership::member>& all, std::string_view service) {
-  std::vector<node_id> found;
+  std::multimap<membership::growth, node_id, std::greater<>> by_growth;
   for (const auto& one : all)
     if (one.state == membership::state::alive)
       for (const auto& offered : one.document.services)
-        if (offered.name == service) found.push_back(one.self.node);
+        if (offered.name == service) by_growth.emplace(growth_of(one, service), one.self.node);
+  std::vector<node_id> found;
+  for (const auto& [growth, node] : by_growth) found.push_back(node);
   return found;
 }
 

@@ -74,7 +74,7 @@ class node {
   template <class Service, class... Arguments>
   void host(const hosting& how, Arguments... arguments) {
     static_assert(!std::is_base_of_v<virtual_actor, Service>, "virtual actors are hosted by host_virtual");
-    host_made(Service::descriptor(), how, [packed = std::make_tuple(std::move(arguments)...)] {
+    host_made(descriptor_of<Service>(), how, [packed = std::make_tuple(std::move(arguments)...)] {
       return std::apply(
           [](const auto&... each) -> std::unique_ptr<service> { return std::make_unique<Service>(each...); },
           packed);

@@ -17,7 +17,8 @@ calling::node_change node_change_of(const membership::member& who) {
                                                          : routing::node_status::serving;
   view.suspected = who.state == membership::state::suspect;
   view.degraded = who.degraded || who.worker_lag > 0;
-  for (const auto& service : who.document.services) view.services.push_back({service.name, service.weight});
+  for (const auto& service : who.document.services)
+    view.services.push_back({service.name, service.weight, service.methods});
   return {std::move(view), who.address};
 }
 

@@ -42,6 +42,7 @@ class collector {
   /// A stream's items are named by its arguments alone.
   void add_use(capnp::InterfaceSchema type) {
     add(type);
+    if (!type.getProto().getIsGeneric()) return;
     for (const auto argument : type.getBrandArgumentsAtScope(type.getProto().getId())) add(argument);
   }
 

@@ -17,6 +17,7 @@ troupe_add_room(routing
     options.hpp
     owner_hints.hpp
     recent_calls.hpp
+    releases.hpp
     router.hpp
     service_options.hpp
     service_state.hpp
@@ -47,6 +48,7 @@ troupe_add_room(routing
     options.cpp
     owner_hints.cpp
     recent_calls.cpp
+    releases.cpp
     router.cpp
     service_options.cpp
     service_table.cpp

@@ -120,13 +120,16 @@ void call_book::park(call_state& call, time_point now, actions& out) {
   bool may_come = false;
   for (const auto& [id, node] : links_.nodes()) {
     if (call.spec.only && id != call.spec.only) continue;
-    if (node.find(call.spec.service) == nullptr) continue;
+    const auto* const replica = node.find(call.spec.service);
+    if (replica == nullptr) continue;
+    if (!call.is_pinned() && service_of(call).releases.passes_over(replica->index, call.spec.method_key))
+      continue;
     offered = true;
     full |= node.link == link_state::up && node.congested;
     may_come |= node.link == link_state::dialing;
   }
   if (!full && !may_come && !call.spec.only)
-    may_come = links_.windows().reach_beyond(call.spec.service, now, out);
+    may_come = links_.windows().reach_beyond(call.spec.service, call.spec.method_key, now, out);
   if (full && !may_come && call.waiting_bytes == 0) {
     if (waiting_bytes_ + call.spec.bytes > settings_.waiting_bytes_max)
       return conclude(call, {}, all_congested(view_of(call, now)), now, out);

@@ -86,10 +86,6 @@ class call_book {
   /// the service's budget.
   enum class payment : std::uint8_t { free, first_free, budget };
   enum class launched : bool { no, yes };
-  struct found_attempt {
-    call_state* call = nullptr;  // null: nobody waits for it any more
-    std::size_t index = 0;
-  };
 
   // Beginning, also anew (call_book.cpp)
   /// An attempt at any replica that may take it; where there is none, the call is parked.
@@ -137,11 +133,12 @@ class call_book {
   void hedge(call_state& call, time_point now, actions& out);
 
   // Attempts in place of one that failed (call_book_repeats.cpp)
-  found_attempt find(attempt_id attempt);
   /// The attempt has ended without an answer: whether there may be another one, and at whose cost.
   void failed(call_state& call, std::size_t attempt, time_point now, actions& out);
   /// Makes that one, at once or after a wait; or ends the call.
   void repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);
+  /// The attempt was refused as UNIMPLEMENTED: another replica is asked, where one may have the method.
+  void seek_method(call_state& call, std::size_t attempt, time_point now, actions& out);
   bool holds_for_all(const call_state& call, time_point now);
   /// False where the repeat may not be made; then the call has ended.
   bool pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);

@@ -15,19 +15,24 @@ namespace {
 constexpr std::uint32_t lost_suspected = 2;
 constexpr duration suspect_pause = 500ms;
 
-}  // namespace
+struct found_attempt {
+  call_state* call = nullptr;  // null: nobody waits for it any more
+  std::size_t index = 0;
+};
 
-// --- What comes back ----------------------------------------------------------------------------------
-
-call_book::found_attempt call_book::find(attempt_id attempt) {
-  call_state* call = slab_.find(call_state::call_of(attempt));
+found_attempt find_attempt(call_slab& among, attempt_id attempt) {
+  call_state* call = among.find(call_state::call_of(attempt));
   const std::size_t index = call_state::index_of(attempt);
   if (call == nullptr || index >= call->states.size() || !call->states[index].under_way) return {};
   return {call, index};
 }
 
+}  // namespace
+
+// --- What comes back ----------------------------------------------------------------------------------
+
 void call_book::answered(attempt_id attempt, const answer& said, time_point now, actions& out) {
-  const auto [call, index] = find(attempt);
+  const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
   if (said.from && said.from != call->records[index].node) {
     ++counted_.misattributed;
@@ -61,7 +66,7 @@ void call_book::answered(attempt_id attempt, const answer& said, time_point now,
 }
 
 void call_book::unsent(attempt_id attempt, std::string_view why, time_point now, actions& out) {
-  const auto [call, index] = find(attempt);
+  const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
   call->records[index].fate = retry::fate::never_sent;
   call->records[index].code = code::unavailable;
@@ -110,6 +115,7 @@ void call_book::failed(call_state& call, std::size_t attempt, time_point now, ac
     case retry::verdict::at_once:
       return repeat(call, last, payment::free, now, out);
     case retry::verdict::free_once:
+      if (last.code == code::unimplemented) return seek_method(call, attempt, now, out);
       if (will_be_back(last)) call.excuse(attempt);
       return repeat(call, last, payment::first_free, now, out);
     case retry::verdict::from_budget:
@@ -120,6 +126,23 @@ void call_book::failed(call_state& call, std::size_t attempt, time_point now, ac
     case retry::verdict::final_answer:
       return;
   }
+}
+
+// A replica that lacks a method lacks it in a moment, too: only links to others are waited for. Neither
+// attempts nor budget are spent, as an upgrade is no failure; what bounds it is how many a call remembers to
+// have asked.
+void call_book::seek_method(call_state& call, std::size_t attempt, time_point now, actions& out) {
+  if (now >= call.spec.deadline) return expire(call, now, out);
+  call.excuse(attempt);
+  const bool may_find = !call.is_pinned() && call.excused < call_state::uncounted_recorded_max &&
+                        !service_of(call).releases.all_lack(call.spec.method_key);
+  if (may_find && try_fresh(call, now, out) == launched::yes) return;
+  if (may_find && links_.is_dialing()) {
+    set_phase(call, phase::parked);
+    call.wake = now + settings_.affinity_patience;
+    return arm(call);
+  }
+  conclude(call, {}, method_missing(view_of(call, now), call.records[attempt]), now, out);
 }
 
 void call_book::repeat(call_state& call, const attempt_record& last, payment by, time_point now,
@@ -137,9 +160,6 @@ void call_book::repeat(call_state& call, const attempt_record& last, payment by,
   }
   const bool immediate = !call.has_owner && (by == payment::free || call.failovers == 1);
   if (immediate && try_fresh(call, now, out) == launched::yes) return;
-  // Who lacks a method lacks it in a moment, too.
-  if (last.code == code::unimplemented)
-    return conclude(call, {}, attempts_used(view_of(call, now), last), now, out);
   if (!pick_replica(call, balance::request::again::last_resort, service_of(call), random_, now))
     return park(call, now, out);
   wait_to_repeat(call, last, by, now);

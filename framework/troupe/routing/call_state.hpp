@@ -29,7 +29,8 @@ struct attempt_state {
   balance::choice picked;
   bool under_way = false;
   std::optional<balance::term_values> terms;  // of the score at the pick, where they were worth computing
-  bool excused = false;  // refused by a replica that will be back: not one of `attempts_max`
+  bool excused =
+      false;  // refused by a replica that will be back, or lacks the method: not one of `attempts_max`
 };
 
 struct call_state {

@@ -48,6 +48,9 @@ std::string known_replicas(const failure_view& view) {
   std::string text = many(all, "replica") + (all == 1 ? " is" : " are") + " known, " +
                      std::to_string(connected) + " connected";
   if (suspected > 0) text += ", " + std::to_string(suspected) + " silent or suspected";
+  if (const auto able = view.service().releases.only_with(view.call.spec.method_key);
+      !able.empty() && !view.call.spec.only)
+    text += ", " + std::to_string(able.size()) + " with this method";
   if (!broken.empty()) text += " (" + broken + ")";
   return text + ".";
 }
@@ -152,6 +155,11 @@ error attempts_used(const failure_view& view, const attempt_record& last) {
                     known_replicas(view) +
                     (code == code::resource_exhausted ? " Send less, or add replicas."
                                                       : " Look at the logs of these nodes.")};
+}
+
+error method_missing(const failure_view& view, const attempt_record& last) {
+  return {code::unimplemented, what_came_last(view, last) + ". " + known_replicas(view) +
+                                   " See what differs by troupe idl check FILE --running."};
 }
 
 error ends_replicas(const failure_view& view, const attempt_record& last) {

@@ -43,6 +43,7 @@ error cancelled(const failure_view& view);
 
 error not_repeated(const failure_view& view, const attempt_record& last);
 error attempts_used(const failure_view& view, const attempt_record& last);
+error method_missing(const failure_view& view, const attempt_record& last);
 /// Two replicas or more were lost while they executed it.
 error ends_replicas(const failure_view& view, const attempt_record& last);
 error budget_empty(const failure_view& view, const attempt_record& last);

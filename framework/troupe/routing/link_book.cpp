@@ -79,6 +79,7 @@ void link_book::update_replicas(node_state& node, const node_view& view, time_po
     } else {
       add_replica(node, service, std::move(facts), now, out);
     }
+    services_[service].releases.note(node.find(service)->index, offered.methods);
   }
 }
 
@@ -89,6 +90,7 @@ void link_book::remove_unoffered(node_state& node, const node_view& view, time_p
                                      [&](const auto& each) { return each.name == service.name; });
     if (offered) return false;
     service.replicas.remove(replica.index);
+    service.releases.remove(replica.index);
     --service.offered_by;
     windows_.move_soon(now);
     return true;
@@ -115,6 +117,7 @@ void link_book::add_replica(node_state& node, service_ref ref, balance::replica_
 void link_book::remove_replicas(node_state& node) {
   for (const node_state::replica& replica : node.replicas) {
     services_[replica.service].replicas.remove(replica.index);
+    services_[replica.service].releases.remove(replica.index);
     --services_[replica.service].offered_by;
   }
   node.replicas.clear();

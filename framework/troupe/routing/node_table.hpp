@@ -11,6 +11,7 @@
 
 #include <troupe/balance/replica_set.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/method_set.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/routing/call.hpp>
 
@@ -30,6 +31,7 @@ struct node_view {
   struct service {
     std::string name;
     std::uint32_t weight = 100;
+    method_set methods;
   };
   std::vector<service> services;
 };

@@ -111,10 +111,11 @@ class router {
   /// How many nodes serve it, and take calls.
   std::uint32_t replicas_of(std::string_view service) const;
   bool knows(std::string_view service) const { return find_service(service).has_value(); }
-  /// As the next call of the method would see it, with this affinity key if it has one.
+  /// As the next call of the method would see it, with this affinity key if it has one. `interface_id`: of
+  /// the interface that declares it; 0: all count as having it.
   balance::explanation explain(service_ref service, time_point now, std::uint32_t method = 0,
-                               std::optional<std::uint64_t> key = {}) const {
-    return services_.explain(service, method, key, now);
+                               std::optional<std::uint64_t> key = {}, std::uint64_t interface_id = 0) const {
+    return services_.explain(service, method, key, now, interface_id);
   }
   using method_times = routing::method_times;
   /// Of those that were measured.

@@ -13,6 +13,7 @@
 #include <troupe/routing/hedge_gate.hpp>
 #include <troupe/routing/options.hpp>
 #include <troupe/routing/owner_hints.hpp>
+#include <troupe/routing/releases.hpp>
 #include <troupe/routing/service_options.hpp>
 #include <troupe/routing/service_totals.hpp>
 
@@ -36,6 +37,7 @@ struct service_state {
   std::string name;
   balance::options balancing;  // the replica set reads it: weights may be changed while it runs
   balance::replica_set replicas;
+  routing::releases releases;
   std::unique_ptr<balance::policy> policy;
   std::uint32_t aperture;  // as options::aperture
   bool windowed = false;   // there are more replicas than that

@@ -98,7 +98,8 @@ void service_table::take_declared(service_ref service, std::string_view policy) 
 // --- Seeing -------------------------------------------------------------------------------------------
 
 balance::explanation service_table::explain(service_ref service, std::uint32_t method,
-                                            std::optional<std::uint64_t> key, time_point now) const {
+                                            std::optional<std::uint64_t> key, time_point now,
+                                            std::uint64_t interface_id) const {
   service_state& state = *states_[service];
   const std::uint32_t group = balance::replica_set::group_of(method);
   balance::explanation told{state.name, std::string(state.policy->name()), state.replicas.explain(group, now),
@@ -117,10 +118,16 @@ balance::explanation service_table::explain(service_ref service, std::uint32_t m
   }
   // Of its own, so that who looks on changes no choice.
   random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
-  const auto chances = state.replicas.chances(*state.policy, {.group = group, .key = key}, random, now);
+  balance::request wanted{.group = group, .key = key};
+  if (interface_id != 0) wanted.among = state.releases.only_with(interface_id + method);
+  const auto chances = state.replicas.chances(*state.policy, wanted, random, now);
   for (balance::replica_index i = 0; i < chances.size(); ++i)
-    for (balance::candidate& each : told.candidates)
-      if (chances[i] > 0 && each.node == state.replicas.node_of(i)) each.next = chances[i];
+    for (balance::candidate& each : told.candidates) {
+      if (state.replicas.is(i, balance::standing::absent) || each.node != state.replicas.node_of(i)) continue;
+      each.next = chances[i];
+      if (interface_id != 0 && state.releases.passes_over(i, interface_id + method))
+        each.why = "without this method";
+    }
   return told;
 }
 

@@ -70,9 +70,9 @@ class service_table {
       take_declared(service, policy);
   }
 
-  /// As the next call of the method would see it, with this affinity key if it has one.
+  /// See router::explain.
   balance::explanation explain(service_ref service, std::uint32_t method, std::optional<std::uint64_t> key,
-                               time_point now) const;
+                               time_point now, std::uint64_t interface_id = 0) const;
   /// Of those that were measured.
   std::vector<method_times> times_of(service_ref service) const;
   /// Of every service that was called.

@@ -67,12 +67,14 @@ void service_windows::reach_out(node_state& node, time_point now, actions& out) 
   links_.want(node, out);
 }
 
-bool service_windows::reach_beyond(service_ref ref, time_point now, actions& out) {
+bool service_windows::reach_beyond(service_ref ref, std::uint64_t method, time_point now, actions& out) {
   service_state& service = services_[ref];
   if (!service.windowed) return false;
+  const auto among = service.releases.only_with(method);
   bool found = false;
   for (int i = 0; i < reached_beyond; ++i) {
-    const auto index = service.replicas.nth_by_hash(random_.below(service.offered_by));
+    const auto index = among.empty() ? service.replicas.nth_by_hash(random_.below(service.offered_by))
+                                     : among[random_.below(static_cast<std::uint32_t>(among.size()))];
     node_state& node = *nodes_.find(service.replicas.node_of(index));
     reach_out(node, now, out);
     found |= node.link == link_state::dialing;

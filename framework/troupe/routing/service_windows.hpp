@@ -40,9 +40,9 @@ class service_windows {
 
   /// A call must go to the node, wherever the window is: a link to it is wanted for the next minute.
   void reach_out(node_state& node, time_point now, actions& out);
-  /// Nobody in the window can be reached: some replicas beyond it are reached out to. False when there is
-  /// nobody else, or when no link to any of these is being made.
-  bool reach_beyond(service_ref ref, time_point now, actions& out);
+  /// Nobody in the window can be reached: some replicas beyond it that have the method are reached out to.
+  /// False when there is nobody else, or when no link to any of these is being made.
+  bool reach_beyond(service_ref ref, std::uint64_t method, time_point now, actions& out);
 
   /// Moves windows, and gives up links that are not needed any more, when nothing is under way on them.
   void tick(time_point now, actions& out);

@@ -1,6 +1,9 @@
 // All that generated code includes.
 #pragma once
 
+#include <array>
+#include <concepts>
+
 #include <troupe/service/affinity.hpp>
 #include <troupe/service/arguments.hpp>
 #include <troupe/service/client.hpp>

@@ -4,10 +4,13 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <capnp/any.h>
 #include <capnp/schema.h>
 
+#include <troupe/base/method_set.hpp>
 #include <troupe/rpc/method_traits.hpp>
 #include <troupe/service/actor_key.hpp>
 
@@ -38,6 +41,8 @@ struct interface_descriptor {
   std::span<const method_descriptor> methods;
   capnp::InterfaceSchema (*schema)() = nullptr;
   std::string_view policy;  // by which callers choose a replica, where nobody says otherwise; empty: theirs
+  /// For each of `methods`, whether the class that serves it leaves it out (descriptor_of); empty: none.
+  std::span<const bool> left_out;
 
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {
     for (const auto& method : methods)
@@ -50,6 +55,30 @@ struct interface_descriptor {
       if (method.interface_id + method.ordinal == key) return &method;
     return nullptr;
   }
+  /// What a replica tells the cluster.
+  method_set implemented() const {
+    std::vector<std::uint64_t> keys;
+    for (std::size_t i = 0; i < methods.size(); ++i)
+      if (left_out.empty() || !left_out[i]) keys.push_back(methods[i].interface_id + methods[i].ordinal);
+    return method_set::of(std::move(keys));
+  }
 };
+
+/// The interface of a user's service, with the methods that it does not override as left out. A class
+/// without a generated base says that itself.
+template <class Service>
+const interface_descriptor& descriptor_of() {
+  if constexpr (requires { Service::template left_out_by<Service>(); }) {
+    static constexpr auto left_out = Service::template left_out_by<Service>();
+    static const auto served = [] {
+      auto made = Service::descriptor();
+      made.left_out = left_out;
+      return made;
+    }();
+    return served;
+  } else {
+    return Service::descriptor();
+  }
+}
 
 }  // namespace troupe

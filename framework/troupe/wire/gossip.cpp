@@ -55,6 +55,7 @@ void write(idl::Registration::Builder to, const membership::registration& docume
     services[i].setName(reader_of(from.name));
     services[i].setInterfaceId(from.interface_id);
     services[i].setWeight(from.weight);
+    services[i].setMethods(kj::arrayPtr(from.methods.bounds.data(), from.methods.bounds.size()));
   }
 }
 
@@ -109,9 +110,10 @@ result<membership::registration> read_registration(idl::Registration::Reader fro
     auto name = read_name(service.getName(), service_name_bytes_max, "a service's name");
     if (!name) return name.error();
     document.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
+    for (const auto bound : service.getMethods()) document.services.back().methods.bounds.push_back(bound);
   }
   if (!membership::is_sensible(document))
-    return bad("a registration has an empty name or a weight out of bounds");
+    return bad("a registration has an empty name, a weight out of bounds or methods out of order");
   return document;
 }
 

@@ -64,9 +64,9 @@ class method_names {
         if (one.facts.ordinal == ordinal) names.push_back(one.facts.name);
     return names.empty() ? "method " + std::to_string(ordinal) : joined(names, "|");
   }
-  std::uint16_t ordinal_of(const std::string& name) const {
+  const reflection::method& facts_of(const std::string& name) const {
     if (described_)
-      if (const auto* found = described_->find(name)) return found->facts.ordinal;
+      if (const auto* found = described_->find(name)) return found->facts;
     std::vector<std::string> names;
     if (described_)
       for (const auto& one : described_->methods()) names.push_back(one.facts.name);
@@ -160,6 +160,7 @@ struct explain_options {
 /// A kind of call, as routers tell kinds apart.
 struct call_kind {
   std::uint16_t method = admin::ANY_METHOD;
+  std::uint64_t interface_id = 0;
   std::optional<std::uint64_t> key;  // the hash of what leads it to a replica
 };
 
@@ -209,7 +210,7 @@ std::vector<told_by> views_of(const connection& to, const explain_options& wante
   const auto asked = to.answering(wanted.node);
   auto told = ask_all(asked, [&](const auto& one) {
     return to.admin()
-        .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0))
+        .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0), kind.interface_id)
         .on(one.self.node)
         .within(ask_within);
   });
@@ -245,7 +246,10 @@ void explain_service(const common_options& common, const connection& to, explain
   if (!named.method.empty()) wanted.method = named.method;
   const method_names names(to, wanted.what);
   call_kind kind;
-  if (!wanted.method.empty()) kind.method = names.ordinal_of(wanted.method);
+  if (!wanted.method.empty()) {
+    const auto& facts = names.facts_of(wanted.method);
+    kind = {facts.ordinal, facts.interface_id};
+  }
   if (!wanted.params.empty()) kind.key = names.key_of(wanted.method, wanted.params);
   if (!wanted.why_not.empty()) (void)to.require(wanted.why_not);
   const auto all = views_of(to, wanted, kind);

@@ -28,6 +28,14 @@ class CartService : public ::troupe::service {
   virtual ::troupe::task<> checkout(::troupe::context& ctx, CheckoutParams::Reader params,
       CheckoutResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::get } -> ::std::same_as<decltype(&CartService::get)>; },
+        requires { { &Served_::add } -> ::std::same_as<decltype(&CartService::add)>; },
+        requires { { &Served_::checkout } -> ::std::same_as<decltype(&CartService::checkout)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }

@@ -725,6 +725,44 @@ namespace troupe {
       descriptor(), descriptor().methods[2], &ctx, [](::lib::v1::Base::VersionParams::Builder) {});
 }
 
+::troupe::call<::acme::troupe::Scalars::AllResults> client<::acme::troupe::Scalars>::all(bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data) const {
+  return start<::acme::troupe::Scalars::AllParams, ::acme::troupe::Scalars::AllResults>(
+      descriptor(), descriptor().methods[0], nullptr, [&](::acme::troupe::Scalars::AllParams::Builder params) {
+        params.setYes(yes);
+        params.setA(a);
+        params.setB(b);
+        params.setC(c);
+        params.setD(d);
+        params.setE(e);
+        params.setF(f);
+        params.setG(g);
+        params.setH(h);
+        params.setI(i);
+        params.setJ(j);
+        ::troupe::assign(params.initText(::troupe::checked_size(text.size())), text);
+        ::troupe::assign(params.initData(::troupe::checked_size(data.size())), data);
+      });
+}
+
+::troupe::call<::acme::troupe::Scalars::AllResults> client<::acme::troupe::Scalars>::all(const ::troupe::context& ctx, bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data) const {
+  return start<::acme::troupe::Scalars::AllParams, ::acme::troupe::Scalars::AllResults>(
+      descriptor(), descriptor().methods[0], &ctx, [&](::acme::troupe::Scalars::AllParams::Builder params) {
+        params.setYes(yes);
+        params.setA(a);
+        params.setB(b);
+        params.setC(c);
+        params.setD(d);
+        params.setE(e);
+        params.setF(f);
+        params.setG(g);
+        params.setH(h);
+        params.setI(i);
+        params.setJ(j);
+        ::troupe::assign(params.initText(::troupe::checked_size(text.size())), text);
+        ::troupe::assign(params.initData(::troupe::checked_size(data.size())), data);
+      });
+}
+
 ::troupe::call<::acme::troupe::Scalars::AllResults> client<::acme::troupe::Scalars>::all(bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data, ::acme::troupe::Color color) const {
   return start<::acme::troupe::Scalars::AllParams, ::acme::troupe::Scalars::AllResults>(
       descriptor(), descriptor().methods[0], nullptr, [&](::acme::troupe::Scalars::AllParams::Builder params) {

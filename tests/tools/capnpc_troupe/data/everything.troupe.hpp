@@ -68,6 +68,22 @@ class OuterInnerService : public ::troupe::service {
   virtual ::troupe::task<> local(::troupe::context& ctx, LocalParams::Reader params,
       LocalResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::delete_ } -> ::std::same_as<decltype(&OuterInnerService::delete_)>; },
+        requires { { &Served_::namespace_ } -> ::std::same_as<decltype(&OuterInnerService::namespace_)>; },
+        requires { { &Served_::descriptor_ } -> ::std::same_as<decltype(&OuterInnerService::descriptor_)>; },
+        requires { { &Served_::interface_ } -> ::std::same_as<decltype(&OuterInnerService::interface_)>; },
+        requires { { &Served_::dispatch_ } -> ::std::same_as<decltype(&OuterInnerService::dispatch_)>; },
+        requires { { &Served_::start_ } -> ::std::same_as<decltype(&OuterInnerService::start_)>; },
+        requires { { &Served_::client_ } -> ::std::same_as<decltype(&OuterInnerService::client_)>; },
+        requires { { &Served_::call } -> ::std::same_as<decltype(&OuterInnerService::call)>; },
+        requires { { &Served_::context } -> ::std::same_as<decltype(&OuterInnerService::context)>; },
+        requires { { &Served_::task } -> ::std::same_as<decltype(&OuterInnerService::task)>; },
+        requires { { &Served_::local } -> ::std::same_as<decltype(&OuterInnerService::local)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -97,6 +113,14 @@ class OuterInnerDeepService : public ::troupe::service {
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::dig } -> ::std::same_as<decltype(&OuterInnerDeepService::dig)>; },
+        requires { { &Served_::ping } -> ::std::same_as<decltype(&OuterInnerDeepService::ping)>; },
+        requires { { &Served_::version } -> ::std::same_as<decltype(&OuterInnerDeepService::version)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -141,6 +165,17 @@ class ScalarsService : public ::troupe::service {
   virtual ::troupe::task<> assert_(::troupe::context& ctx, AssertParams::Reader params,
       AssertResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::all } -> ::std::same_as<decltype(&ScalarsService::all)>; },
+        requires { { &Served_::none } -> ::std::same_as<decltype(&ScalarsService::none)>; },
+        requires { { &Served_::onlyVoid } -> ::std::same_as<decltype(&ScalarsService::onlyVoid)>; },
+        requires { { &Served_::lid } -> ::std::same_as<decltype(&ScalarsService::lid)>; },
+        requires { { &Served_::keyed } -> ::std::same_as<decltype(&ScalarsService::keyed)>; },
+        requires { { &Served_::assert_ } -> ::std::same_as<decltype(&ScalarsService::assert_)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -185,6 +220,17 @@ class ShapesService : public ::troupe::service {
   virtual ::troupe::task<> owned(::troupe::context& ctx, OwnedParams::Reader params,
       OwnedResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::query } -> ::std::same_as<decltype(&ShapesService::query)>; },
+        requires { { &Served_::named } -> ::std::same_as<decltype(&ShapesService::named)>; },
+        requires { { &Served_::lists } -> ::std::same_as<decltype(&ShapesService::lists)>; },
+        requires { { &Served_::pointers } -> ::std::same_as<decltype(&ShapesService::pointers)>; },
+        requires { { &Served_::betterName } -> ::std::same_as<decltype(&ShapesService::betterName)>; },
+        requires { { &Served_::owned } -> ::std::same_as<decltype(&ShapesService::owned)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -214,6 +260,14 @@ class LeftService : public ::troupe::service {
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::left } -> ::std::same_as<decltype(&LeftService::left)>; },
+        requires { { &Served_::ping } -> ::std::same_as<decltype(&LeftService::ping)>; },
+        requires { { &Served_::version } -> ::std::same_as<decltype(&LeftService::version)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -258,6 +312,17 @@ class RhombusService : public ::troupe::service {
   virtual ::troupe::task<> dig(::troupe::context& ctx, DigParams::Reader params,
       DigResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::tip } -> ::std::same_as<decltype(&RhombusService::tip)>; },
+        requires { { &Served_::left } -> ::std::same_as<decltype(&RhombusService::left)>; },
+        requires { { &Served_::ping } -> ::std::same_as<decltype(&RhombusService::ping)>; },
+        requires { { &Served_::version } -> ::std::same_as<decltype(&RhombusService::version)>; },
+        requires { { &Served_::right } -> ::std::same_as<decltype(&RhombusService::right)>; },
+        requires { { &Served_::dig } -> ::std::same_as<decltype(&RhombusService::dig)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }
@@ -490,6 +555,8 @@ class client<::acme::troupe::Scalars> : public ::troupe::client_base {
   static const ::troupe::interface_descriptor& descriptor() { return Service::descriptor(); }
 
   /// all @0
+  ::troupe::call<::acme::troupe::Scalars::AllResults> all(bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data) const;
+  ::troupe::call<::acme::troupe::Scalars::AllResults> all(const ::troupe::context& ctx, bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data) const;
   ::troupe::call<::acme::troupe::Scalars::AllResults> all(bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data, ::acme::troupe::Color color) const;
   ::troupe::call<::acme::troupe::Scalars::AllResults> all(const ::troupe::context& ctx, bool yes, ::std::int8_t a, ::std::int16_t b, ::std::int32_t c, ::std::int64_t d, ::std::uint8_t e, ::std::uint16_t f, ::std::uint32_t g, ::std::uint64_t h, float i, double j, ::troupe::text_argument text, ::troupe::data_argument data, ::acme::troupe::Color color) const;
   template <::troupe::params_builder<::acme::troupe::Scalars::AllParams> Build>

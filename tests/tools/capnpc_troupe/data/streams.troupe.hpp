@@ -38,6 +38,16 @@ class FeedService : public ::troupe::service {
   virtual ::troupe::task<> talk(::troupe::context& ctx, TalkParams::Reader params,
       TalkResults::Builder results, ::troupe::source<::capnp::Text> sent, ::troupe::sink<::news::Event> items);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::watch } -> ::std::same_as<decltype(&FeedService::watch)>; },
+        requires { { &Served_::lines } -> ::std::same_as<decltype(&FeedService::lines)>; },
+        requires { { &Served_::rows } -> ::std::same_as<decltype(&FeedService::rows)>; },
+        requires { { &Served_::store } -> ::std::same_as<decltype(&FeedService::store)>; },
+        requires { { &Served_::talk } -> ::std::same_as<decltype(&FeedService::talk)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }

@@ -23,6 +23,13 @@ class BaseService : public ::troupe::service {
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
+  template <class Served_>
+  static constexpr auto left_out_by() {
+    return ::std::array{
+        requires { { &Served_::ping } -> ::std::same_as<decltype(&BaseService::ping)>; },
+        requires { { &Served_::version } -> ::std::same_as<decltype(&BaseService::version)>; },
+    };
+  }
   static const ::troupe::interface_descriptor& descriptor();
 
   const ::troupe::interface_descriptor& interface() const final { return descriptor(); }

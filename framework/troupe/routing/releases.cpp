@@ -1,0 +1,43 @@
+#include <algorithm>
+
+#include <troupe/routing/releases.hpp>
+
+namespace troupe::routing {
+
+void releases::note(balance::replica_index replica, const method_set& has) {
+  remove(replica);
+  const auto same = std::find_if(all_.begin(), all_.end(), [&](const auto& each) { return each.has == has; });
+  if (same == all_.end()) return all_.push_back({has, {replica}});
+  same->replicas.insert(std::lower_bound(same->replicas.begin(), same->replicas.end(), replica), replica);
+}
+
+void releases::remove(balance::replica_index replica) {
+  for (auto& each : all_) {
+    const auto [first, end] = std::equal_range(each.replicas.begin(), each.replicas.end(), replica);
+    each.replicas.erase(first, end);
+  }
+  std::erase_if(all_, [](const auto& each) { return each.replicas.empty(); });
+}
+
+std::span<const balance::replica_index> releases::gather(std::uint64_t method) const {
+  if (std::none_of(all_.begin(), all_.end(), [&](const auto& each) { return each.has.lacks(method); }))
+    return {};
+  gathered_.clear();
+  for (const auto& each : all_)
+    if (!each.has.lacks(method))
+      gathered_.insert(gathered_.end(), each.replicas.begin(), each.replicas.end());
+  std::sort(gathered_.begin(), gathered_.end());
+  return gathered_;
+}
+
+bool releases::passes_over(balance::replica_index replica, std::uint64_t method) const {
+  return !all_lack(method) && std::any_of(all_.begin(), all_.end(), [&](const auto& each) {
+    return each.has.lacks(method) && std::binary_search(each.replicas.begin(), each.replicas.end(), replica);
+  });
+}
+
+bool releases::all_lack(std::uint64_t method) const {
+  return std::all_of(all_.begin(), all_.end(), [&](const auto& each) { return each.has.lacks(method); });
+}
+
+}  // namespace troupe::routing

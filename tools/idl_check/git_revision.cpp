@@ -1,0 +1,58 @@
+#include "git_revision.hpp"
+
+#include <cstdio>
+#include <optional>
+#include <utility>
+
+namespace troupe::idl_check {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+std::string shell_word(const std::string& text) {
+  std::string word = "'";
+  for (const char each : text) word += each == '\'' ? "'\\''" : std::string(1, each);
+  return word + "'";
+}
+
+/// What it prints; nothing where it fails.
+std::optional<std::string> ask_git(const fs::path& in, const std::string& verb, const std::string& object) {
+  const auto line = "git -C " + shell_word(in) + " " + verb + " " + shell_word(object) + " 2>/dev/null";
+  std::FILE* const output = ::popen(line.c_str(), "r");
+  if (output == nullptr) return std::nullopt;
+  std::string text;
+  for (int next = 0; (next = std::fgetc(output)) != EOF;) text += static_cast<char>(next);
+  return ::pclose(output) == 0 ? std::optional(std::move(text)) : std::nullopt;
+}
+
+}  // namespace
+
+result<release> read_release_at(const std::string& revision, std::vector<fs::path> files,
+                                schema_source from) {
+  const auto first = files.front();
+  const auto folder = fs::absolute(first).parent_path();
+  auto commit = ask_git(folder, "rev-parse --verify --end-of-options", revision + "^{commit}");
+  if (!commit || !commit->ends_with('\n'))
+    return error{code::not_found, "git knows no commit '" + revision + "' in " + folder.string() +
+                                      ": check that git is installed, and that the commit is fetched"};
+  commit->pop_back();
+  const auto committed = [folder, commit = *commit](const fs::path& file) {
+    std::error_code ignored;
+    return ask_git(folder, "cat-file blob",
+                   commit + ":./" + fs::relative(fs::absolute(file), folder, ignored).string());
+  };
+  std::erase_if(files, [&](const auto& each) { return !committed(each); });
+  if (files.empty())
+    return error{code::not_found, revision + " has no " + first.string() +
+                                      ": if it was moved since, name a copy of the old file by --against"};
+  from.text_of = [committed](const fs::path& file) {
+    const auto text = committed(file);
+    return text ? text : text_on_disk(file);
+  };
+  auto read = read_release(files, std::move(from));
+  if (!read) return error{read.error().code, revision + ":" + read.error().text};
+  return read;
+}
+
+}  // namespace troupe::idl_check
