@@ -39,6 +39,7 @@ troupe_add_tool(troupe_command
     main.cpp
     node_keys.cpp
     output.cpp
+    parameters.cpp
     processes.cpp
     remembered_call.cpp
     ${verb_sources}

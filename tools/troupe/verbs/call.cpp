@@ -1,8 +1,5 @@
 // call: a method by reflection, so that the command knows every service and none.
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
-#include <fstream>
 #include <future>
 #include <iostream>
 #include <iterator>
@@ -16,6 +13,7 @@
 #include "../ask_all.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
+#include "../parameters.hpp"
 
 namespace troupe::command {
 
@@ -29,28 +27,11 @@ struct call_options {
   duration timeout{0};
 };
 
-const reflection::method_view& find_method(const reflection::interface_view& in, const std::string& name) {
-  if (const auto* found = in.find(name)) return *found;
-  std::string all;
-  for (const auto& one : in.methods()) all += "\n  " + one.signature();
-  const auto problem = name.empty() ? " is a service: say which method" : " has no method '" + name + "'";
-  throw stopped(nothing_there, in.service() + problem + "; there are" + all);
-}
-
-result<std::string> content_of(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string content(std::istreambuf_iterator<char>(file), {});
-  if (!file.is_open() || file.bad())
-    return error{code::not_found, "cannot read " + path + ": " + std::strerror(errno)};
-  return content;
-}
-
 /// Of each replica; the command fails where one of them does.
 template <class Answers, class Text>
 void print_answers(const common_options& common, const std::vector<membership::member>& asked,
                    const Answers& told, const Text& text_of) {
-  using json = nlohmann::ordered_json;
-  json all = json::object();
+  auto all = nlohmann::ordered_json::object();
   std::string problems;
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto& node = asked[i].name;
@@ -58,7 +39,7 @@ void print_answers(const common_options& common, const std::vector<membership::m
       problems += (problems.empty() ? "" : "\n") + node + ": " + told[i].error().explain();
       continue;
     }
-    all[node] = json::parse(text_of(told[i]));
+    all[node] = nlohmann::ordered_json::parse(text_of(told[i]));
     if (common.format == format::table) std::printf("%s: %s\n", node.c_str(), text_of(told[i]).c_str());
   }
   if (common.format == format::json) print_json(all);
@@ -130,9 +111,8 @@ void call(const common_options& common, const call_options& options) {
   const auto dot = options.method.rfind('.');
   if (dot == std::string::npos || dot == 0 || dot + 1 == options.method.size())
     throw stopped(misused, "'" + options.method + "' is not SERVICE.METHOD, such as shop.Cart.get");
-  auto text = options.json;
-  if (text == "-") text.assign(std::istreambuf_iterator<char>(std::cin), {});
-  if (text.starts_with('@')) text = take(content_of(text.substr(1)), misused);
+  const auto text = options.json == "-" ? std::string(std::istreambuf_iterator<char>(std::cin), {})
+                                        : params_text(options.json);
 
   connection to(common);
   if (to.is_served(options.method)) (void)find_method(to.describe(options.method), "");

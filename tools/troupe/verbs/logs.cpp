@@ -42,8 +42,8 @@ struct log_line {
 /// When a line was written, which lines of nodes begin with; nothing for the rest of one, and for what is not
 /// by a node. Those in JSON have it in UTC, and all nodes write alike.
 std::optional<std::string> stamp_of(const std::string& line) {
-  constexpr std::string_view json = R"({"time":")";
-  const auto stamp = line.substr(line.starts_with(json) ? json.size() : 0, stamp_bytes);
+  constexpr std::string_view opening = R"({"time":")";
+  const auto stamp = line.substr(line.starts_with(opening) ? opening.size() : 0, stamp_bytes);
   if (stamp.size() < stamp_bytes || stamp[4] != '-' || stamp[13] != ':' || stamp[19] != '.')
     return std::nullopt;
   return stamp;
