@@ -78,7 +78,8 @@ class outgoing_call final : public actor::returned_call {
 
   time_point started{};
   time_point deadline{};
-  call_id id;  // once it has begun
+  call_id id;       // once it has begun
+  node_id replica;  // that answered, or else was asked last
 
   /// Exactly one of these, once. `finish` then brings the call home. Where the answer opens a stream, that
   /// has begun before.

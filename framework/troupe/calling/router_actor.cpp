@@ -275,6 +275,7 @@ void router_actor::call_again(call_ptr call, duration wait) {
 
 void router_actor::perform(routing::finish& what, time_point now) {
   auto call = std::move(calls_[routing::router::slot_of(what.call)]);
+  if (what.winner) call->replica = answer_from_;
   // An answer wins also where it is the handler's error: to the core it is the application's own business.
   const bool declined = what.winner && answer_problem_;
   if (declined) {
@@ -319,7 +320,7 @@ void router_actor::bring_home(call_ptr call) {
   }
 }
 
-call_error router_actor::failure_of(const outgoing_call& call, routing::finish& what, time_point now) {
+call_error router_actor::failure_of(outgoing_call& call, routing::finish& what, time_point now) {
   auto problem = call.failure(what.failure.code, std::move(what.failure.text));
   problem.took = now - call.started;
   problem.allowed = call.deadline - call.started;
@@ -328,6 +329,7 @@ call_error router_actor::failure_of(const outgoing_call& call, routing::finish& 
   const auto history = core_.history(what.call);
   for (std::size_t i = 0; i < history.size(); ++i) {
     const auto& attempt = history[i];
+    if (!what.winner) call.replica = attempt.node;
     auto [name, address] = links_.label_of(attempt.node);
     call_attempt shown;
     shown.node = std::move(name);

@@ -121,7 +121,7 @@ class router_actor final : public actor::bound_actor, private egress::listener {
   void call_again(call_ptr call, duration wait);
   void perform(routing::finish& what, time_point now);
   void bring_home(call_ptr call);
-  call_error failure_of(const outgoing_call& call, routing::finish& what, time_point now);
+  call_error failure_of(outgoing_call& call, routing::finish& what, time_point now);
   void ring();
   void arm();
 

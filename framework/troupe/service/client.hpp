@@ -52,6 +52,8 @@ class [[nodiscard]] response {
   }
 
   explicit operator bool() const { return !call_->problem(); }
+  /// The node that answered, or else the one that was asked last; nobody where none was.
+  node_id replica() const { return call_->replica; }
 
   // Results are read where they lie, in the response, and only as long as it lives. So it needs a name:
   // `const auto reply = cart.get("ann").wait();`
