@@ -1,6 +1,6 @@
 # troupe::idl: what Cap'n Proto's own C++ plugin makes of idl/troupe, included as <troupe/call.capnp.h>.
 # Adding a schema: put its name in the list.
-set(schemas annotations call gossip admin gateway stored)
+set(schemas annotations call gossip recording admin gateway stored)
 
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(generated_root "${CMAKE_CURRENT_BINARY_DIR}/generated")

@@ -43,8 +43,8 @@ interface Inventory $Troupe.service("shop.Inventory") $Troupe.timeout("300ms") $
 
 interface Payment $Troupe.service("shop.Payment") $Troupe.timeout("500ms")
     $Troupe.policy("consistent_hash") {
-  charge @0 (user :Text, cents :UInt64, orderId :Text $Troupe.affinityKey) -> (receipt :Text);
-  # Unsafe: nobody wants to be charged twice.
+  charge @0 (user :Text $Troupe.secret, cents :UInt64, orderId :Text $Troupe.affinityKey) -> (receipt :Text);
+  # Unsafe: nobody wants to be charged twice. Who pays is in no recording.
 
   find @1 (orderId :Text $Troupe.affinityKey) -> (receipt :Text) $Troupe.safety(readOnly);
   # NOT_FOUND where this replica did not charge for the order.
@@ -56,7 +56,7 @@ interface Payment $Troupe.service("shop.Payment") $Troupe.timeout("500ms")
   struct Charge {
     callId @0 :Text;
     orderId @1 :Text;
-    user @2 :Text;
+    user @2 :Text $Troupe.secret;
     cents @3 :UInt64;
   }
 }

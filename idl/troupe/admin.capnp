@@ -5,6 +5,7 @@
 # they mean. Durations are microseconds unless a name says otherwise.
 
 using Cxx = import "/capnp/c++.capnp";
+using Recorded = import "/troupe/recording.capnp";
 using Schema = import "/capnp/schema.capnp";
 using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("troupe::admin");
@@ -101,6 +102,11 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
       $Troupe.safety(idempotent) $Troupe.allow(.orders);
   # Delays or drops what comes to this node from the members whose names match `from` now, "web-*"; zeros end it.
   # NOT_FOUND where there are none. Refused as `fault` is.
+
+  record @22 (service :Text, method :Text, oneIn :UInt32 = 1) -> (items :Troupe.Stream(Recorded.RecordedItem))
+      $Troupe.allow(.orders);
+  # One in so many of the calls of a service, or of one method, that this node executes from now on, until it stops; not
+  # those with streams. FAILED_PRECONDITION unless the node was started with recording allowed.
 }
 
 struct Seed {

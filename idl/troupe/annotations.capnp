@@ -93,6 +93,10 @@ annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
 # allow): "node:cart-* client:web operator:* role:clerk", with blanks between. A method's goes before its
 # interface's. Without any, everybody may.
 
+annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
+# It is in no recording (framework/docs/traffic.md): the node leaves it out, with all that is in it, and a replayed call has
+# its default. On a parameter, a result or a field at any depth; on a struct, wherever that is used.
+
 annotation position @0xbe80c9d9db3ad7e7 (field) :Void;
 # Where in its stream an item stands: on a field of the items' struct, with `resumeAfter` on a parameter of the same
 # type. A stream whose replica is lost, or drains, goes on from another one then, which is asked with the position of the

@@ -9,6 +9,7 @@ troupe_add_test(cluster
     incidents_test.cpp
     manual_test.cpp
     monitoring_test.cpp
+    traffic_test.cpp
     trust_test.cpp
     upgrade_test.cpp
   LINKS troupe::troupe idl_check local_cluster troupe_load nlohmann_json::nlohmann_json

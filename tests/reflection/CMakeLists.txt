@@ -3,6 +3,7 @@ troupe_add_test(reflection
     caller_test.cpp
     interface_view_test.cpp
     json_test.cpp
+    secrets_test.cpp
   LINKS troupe::troupe
   SECONDS 120)
-troupe_add_idl(troupe_test_reflection desk.capnp ../service/lab.capnp)
+troupe_add_idl(troupe_test_reflection desk.capnp vault.capnp ../service/lab.capnp)

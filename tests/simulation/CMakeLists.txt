@@ -15,6 +15,7 @@ troupe_add_test(simulator
     membership_scenario_test.cpp
     option_names_test.cpp
     published_figures_test.cpp
+    recorded_test.cpp
     server_test.cpp
     simulator_test.cpp
     witness_test.cpp

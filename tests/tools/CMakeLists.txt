@@ -2,10 +2,16 @@
 troupe_add_test(tools
   SOURCES
     capnpc_troupe/capnpc_troupe_test.cpp
+    traffic/difference_test.cpp
+    traffic/drive_test.cpp
+    traffic/params_template_test.cpp
+    traffic/recording_test.cpp
+    traffic/tally_test.cpp
     troupe/cluster_file_test.cpp
     troupe/local_cluster_test.cpp
-  LINKS local_cluster troupe::troupe nlohmann_json::nlohmann_json
+  LINKS local_cluster troupe_traffic troupe::troupe nlohmann_json::nlohmann_json
   SECONDS 120)
+troupe_add_idl(troupe_test_tools ../reflection/vault.capnp)
 target_include_directories(troupe_test_tools PRIVATE "${PROJECT_SOURCE_DIR}")
 add_dependencies(troupe_test_tools capnpc-troupe)
 target_compile_definitions(troupe_test_tools PRIVATE

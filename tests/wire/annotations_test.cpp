@@ -57,7 +57,7 @@ std::map<std::string, std::uint64_t> declared_annotations() {
 TEST_CASE("what is read is what idl/troupe/annotations.capnp declares") {
   auto declared = declared_annotations();
   const auto others = {service_annotation, policy_annotation,   virtual_annotation, affinity_annotation,
-                       allow_annotation,   position_annotation, resume_annotation};
+                       allow_annotation,   position_annotation, resume_annotation,  secret_annotation};
   for (const auto& one : others) CHECK(declared[std::string(one.name)] == one.id);
   for (const auto& one : rpc::declared_traits()) CHECK(declared[std::string(one.name)] == one.annotation);
   CHECK(declared.size() == others.size() + rpc::declared_traits().size());

@@ -9,6 +9,7 @@ add_library(troupe_simulator STATIC
   aim.cpp
   balance/choosing_client.cpp
   balance/outcome.cpp
+  balance/recorded.cpp
   balance/routing_client.cpp
   balance/scenario.cpp
   balance/scenario_file.cpp

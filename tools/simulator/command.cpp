@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "../number_between.hpp"
 #include "balance/contenders/dynamic_score.hpp"
+#include "balance/recorded.hpp"
 #include "balance/tournament.hpp"
 #include "graphs/random_graph.hpp"
 #include "graphs/trial.hpp"
@@ -33,6 +35,8 @@ struct wishes {
   bool table = false;
   std::string format = "table";
   std::string pictures;
+  std::string traffic;
+  double pace = 1;
 };
 
 constexpr double quick_share = .2;
@@ -87,14 +91,32 @@ void show(const Results& results, const Options& how, const wishes& what) {
   if (what.format == "json" && what.table) std::fputs(table(results).c_str(), stderr);
 }
 
-void hold_balance(const wishes& what) {
-  auto cells = read_all("balance", what.scenarios, read_scenario);
+tournament_options tournament_of(const wishes& what) {
   tournament_options how;
   how.contenders = what.columns;
   how.settings = read_settings(what.settings, read_setting);
   how.threads = what.threads;
   how.shorten = what.quick ? quick_share : 1;
   how.seeds = seeds_of(what);
+  return how;
+}
+
+void hold_traffic(const wishes& what, const recorded_traffic& recorded) {
+  auto how = tournament_of(what);
+  how.shorten = 1;
+  if (how.contenders.empty()) how.contenders = built_in_policies();
+  auto results = take(hold_tournament({take(scenario_of(recorded, what.pace))}, how));
+  rank(results.front());
+  const bool as_json = what.format == "json";
+  if (as_json) std::fputs(json(results, how).c_str(), stdout);
+  if (!as_json || what.table)
+    std::fputs(advice(results.front(), recorded.policy).c_str(), as_json ? stderr : stdout);
+}
+
+void hold_balance(const wishes& what, traffic_reader read) {
+  if (!what.traffic.empty()) return hold_traffic(what, read(what.traffic));
+  auto cells = read_all("balance", what.scenarios, read_scenario);
+  const auto how = tournament_of(what);
   const auto results = take(hold_tournament(std::move(cells), how));
   draw(results, what);
   show(results, how, what);
@@ -174,7 +196,7 @@ void add_pictures(CLI::App* verb, const std::shared_ptr<wishes>& what) {
 
 }  // namespace
 
-void add_balance_verb(CLI::App& to, std::function<void()>& chosen) {
+void add_balance_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
   auto what = std::make_shared<wishes>();
   auto* verb =
       to.add_subcommand("balance", "Choosing a replica: policies against each other in virtual time");
@@ -192,13 +214,23 @@ void add_balance_verb(CLI::App& to, std::function<void()>& chosen) {
                    "cost_floor=2ms, ejection.first=2s (framework/docs/options.md)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
+  if (read != nullptr) {
+    auto* const file = verb->add_option("--traffic", what->traffic,
+                                        "instead: which policy serves the calls of troupe record best")
+                           ->type_name("FILE")
+                           ->excludes("scenarios")
+                           ->excludes("--pictures");
+    verb->add_option("--pace", what->pace, "at so many times their rate")
+        ->check(number_between("0.001", "1000000"))
+        ->needs(file);
+  }
   verb->footer(
       "Examples:\n"
       "  troupe sim balance                             every scenario, every policy\n"
       "  troupe sim balance prequal_grid --quick        a first look\n"
       "  troupe sim balance sinkhole --seed 3           one run again\n"
       "  troupe sim balance mine.toml --pictures out    a scenario of your own");
-  verb->callback([what, chosen = &chosen] { *chosen = [what] { hold_balance(*what); }; });
+  verb->callback([what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
 }
 
 void add_membership_verb(CLI::App& to, std::function<void()>& chosen) {
@@ -257,10 +289,10 @@ void add_graphs_verb(CLI::App& to, std::function<void()>& chosen) {
   verb->callback([what, chosen = &chosen] { *chosen = [what] { hold_graphs(*what); }; });
 }
 
-void add_sim_verb(CLI::App& to, std::function<void()>& chosen) {
+void add_sim_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
   auto* verb = to.add_subcommand("sim", "Simulates clusters in virtual time");
   verb->require_subcommand(1);
-  add_balance_verb(*verb, chosen);
+  add_balance_verb(*verb, chosen, read);
   add_membership_verb(*verb, chosen);
   add_graphs_verb(*verb, chosen);
 }

@@ -2,14 +2,19 @@
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include <CLI/CLI.hpp>
 
 namespace troupe::simulator {
 
+struct recorded_traffic;
+/// Of the file that --traffic names; it throws as the verbs do. Null: there is no such option.
+using traffic_reader = recorded_traffic (*)(const std::string& path);
+
 /// Adds `balance` to `to`, and says in `chosen` what is to be done after the command line has been read.
 /// It throws std::runtime_error with one clear sentence when it cannot be done.
-void add_balance_verb(CLI::App& to, std::function<void()>& chosen);
+void add_balance_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read = nullptr);
 
 /// The same for `membership`.
 void add_membership_verb(CLI::App& to, std::function<void()>& chosen);
@@ -18,6 +23,6 @@ void add_membership_verb(CLI::App& to, std::function<void()>& chosen);
 void add_graphs_verb(CLI::App& to, std::function<void()>& chosen);
 
 /// Adds `sim` with its verbs.
-void add_sim_verb(CLI::App& to, std::function<void()>& chosen);
+void add_sim_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read = nullptr);
 
 }  // namespace troupe::simulator

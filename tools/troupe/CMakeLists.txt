@@ -5,6 +5,7 @@
 set(verbs
   up ps kill pause resume down restart scale logs
   call describe idl gateway
+  bench record replay
   members rtt join leave services wait stats top graph explain calls trace tap
   actors where inspect store
   fault drain policy keys certs can
@@ -36,6 +37,7 @@ troupe_add_tool(troupe_command
     admin_json.cpp
     connection.cpp
     key_order.cpp
+    load_run.cpp
     main.cpp
     node_keys.cpp
     output.cpp
@@ -44,7 +46,7 @@ troupe_add_tool(troupe_command
     remembered_call.cpp
     ${verb_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp"
-  LINKS idl_check local_cluster troupe_simulator troupe::troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
+  LINKS idl_check local_cluster troupe_simulator troupe_traffic troupe::troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
 target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

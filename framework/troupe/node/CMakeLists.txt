@@ -22,6 +22,7 @@ troupe_add_room(node
     program_options.hpp
   SOURCES
     admin_actors.cpp
+    admin_recording.cpp
     admin_records.cpp
     admin_service.cpp
     backstage.cpp

@@ -40,6 +40,10 @@ class admin_service final : public admin::AdminService {
   task<> where(context& ctx, WhereParams::Reader params, WhereResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
 
+  // admin_recording.cpp
+  task<> record(context& ctx, RecordParams::Reader params, RecordResults::Builder results,
+                sink<admin::RecordedItem> items) override;
+
  private:
   /// Else the request has failed.
   bool may_fault(context& ctx, const char* method);

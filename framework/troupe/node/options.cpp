@@ -22,6 +22,8 @@ constexpr std::array roles = {option_choice{"member", gossip::role::member},
                               option_choice{"observer", gossip::role::observer}};
 constexpr std::array permissions = {option_choice{"true", fault_injection::allowed},
                                     option_choice{"false", fault_injection::refused}};
+constexpr std::array consents = {option_choice{"true", call_recording::allowed},
+                                 option_choice{"false", call_recording::refused}};
 
 constexpr std::array exposures = {option_choice{"true", privacy::waived},
                                   option_choice{"false", privacy::kept}};
@@ -105,6 +107,10 @@ constexpr std::array all = {
         "allow_faults", one_of(permissions),
         "Whether the command troupe fault may make services slow or failing: for "
         "experiments only."),
+    option_of<&node_options::trust, &trust_options::recording>(
+        "allow_recording", one_of(consents),
+        "Whether the command troupe record may have the parameters and results of this node's calls, but for "
+        "what is marked secret."),
     option_of<&node_options::profile>(
         "profile", one_of(profiles),
         "Which timing membership has; automatic is local on a loopback address, "
@@ -116,8 +122,8 @@ constexpr std::array all = {
 
 // Those of rooms have lists of their own: membership, gossip, server, links, keep_alive, hosting; features
 // are for tests, interceptors the program's. Routing is counted by the policy, the gateway by metrics, traces
-// too, trust five times, the log twice.
-static_assert(covers<node_options>(all, 2));
+// too, trust six times, the log twice.
+static_assert(covers<node_options>(all, 1));
 
 error bad_option(std::string_view name, const std::string& value, std::string_view must) {
   return option_error(name, "'" + value + "'", must);

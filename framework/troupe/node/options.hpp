@@ -32,6 +32,7 @@ namespace troupe {
 /// Which timing membership uses. `automatic` is `local` when the node listens on a loopback address.
 enum class membership_profile : std::uint8_t { automatic, local, lan };
 enum class fault_injection : bool { refused, allowed };
+enum class call_recording : bool { refused, allowed };
 /// Whether a node may be open to whoever reaches it.
 enum class privacy : bool { kept, waived };
 
@@ -46,6 +47,8 @@ struct trust_options {
   std::vector<std::string> allow;
   std::vector<std::string> roles;
   troupe::privacy privacy = troupe::privacy::kept;
+  /// Whether operators may have its calls: see framework/docs/traffic.md.
+  call_recording recording = call_recording::refused;
 };
 
 /// How a line of the log looks: for people, or an object of JSON a line, for those who collect them.

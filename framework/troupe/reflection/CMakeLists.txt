@@ -6,12 +6,14 @@ troupe_add_room(reflection
     json.hpp
     schema_nodes.hpp
     schema_text.hpp
+    secrets.hpp
   SOURCES
     caller.cpp
     interface_view.cpp
     json.cpp
     schema_nodes.cpp
     schema_text.cpp
+    secrets.cpp
   LINKS troupe::service troupe::wire troupe::rpc troupe::base CapnProto::capnp
   # nlohmann-json is headers only: building the room needs it, using the room does not.
   PRIVATE_LINKS $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> CapnProto::capnp-json)

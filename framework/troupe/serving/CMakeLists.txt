@@ -23,6 +23,7 @@ troupe_add_room(serving
     service_gauges.hpp
     stranger_list.hpp
     supervisor.hpp
+    witness.hpp
   SOURCES
     caller.cpp
     hosted_service.cpp

@@ -55,6 +55,15 @@ admission::worth worth_of(incoming_request& request) {
   }
 }
 
+/// Forgets those that are gone.
+void show_to(std::vector<std::weak_ptr<witness>>& all, incoming_request& request, code how) {
+  std::erase_if(all, [&](const std::weak_ptr<witness>& each) {
+    const auto there = each.lock();
+    if (there) there->note(request, request.notes.service->spec.name, how);
+    return !there;
+  });
+}
+
 /// `why` outlives it.
 wire::failure executed(const error& why) {
   return {.code = why.code, .how = wire::ending::executed, .text = why.text};
@@ -189,7 +198,7 @@ void request_desk::settle(incoming_request& request) {
   if (service == nullptr) return request.reply().set_load(intake_.report_of_none());
   const auto how = count(request, *service);
   if (request.was_completed()) {
-    if (served_) served_->note(request, service->spec.name, how);
+    if (!witnesses_.empty()) show_to(witnesses_, request, how);
     service->core.executed({.waited = service->gauges.longest_wait.load(std::memory_order_relaxed),
                             .worked = request.spent().worked,
                             .allowed = request.allowed(),

@@ -79,10 +79,12 @@ class request_desk {
   /// What a service would say of its load to this caller.
   rpc::load_report load_of(hosted_service& service, caller& asking, time_point now) const;
 
+  /// Every request that is executed from now on, for as long as `to` lives.
+  void show_requests(std::weak_ptr<witness> to) { witnesses_.push_back(std::move(to)); }
   /// From now on it keeps what follows traces.
-  void remember() { served_.emplace(); }
+  void remember() { show_requests(served_ = std::make_shared<served_requests>()); }
   /// Null: it keeps nothing.
-  const served_requests* remembered() const { return served_ ? &*served_ : nullptr; }
+  const served_requests* remembered() const { return served_.get(); }
 
   void drain(time_point limit) { intake_.drain(limit); }
   bool drained(time_point now) const {
@@ -127,7 +129,8 @@ class request_desk {
   std::multimap<time_point, std::unique_ptr<incoming_request>> delayed_;  // by an injected fault
   request_list orphans_;
   std::shared_ptr<outbox> outbox_;
-  std::optional<served_requests> served_;
+  std::shared_ptr<served_requests> served_;
+  std::vector<std::weak_ptr<witness>> witnesses_;
   std::vector<std::unique_ptr<incoming_request>> returned_;
   std::vector<stream_part> said_;
   std::size_t streams_ = 0;  // whose handlers have not ended

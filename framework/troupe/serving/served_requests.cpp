@@ -3,7 +3,7 @@
 
 namespace troupe::serving {
 
-void served_requests::note(const incoming_request& one, std::string_view service, code how) {
+void served_requests::note(incoming_request& one, std::string_view service, code how) {
   const auto& trace = one.trace();
   if (!trace || (how == code::ok && !trace.is_sampled())) return;
   auto& into = kept_.add();

@@ -13,7 +13,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/rpc/load_report.hpp>
 #include <troupe/rpc/trace_context.hpp>
-#include <troupe/serving/incoming_request.hpp>
+#include <troupe/serving/witness.hpp>
 
 namespace troupe::serving {
 
@@ -29,12 +29,11 @@ struct served_request {
   std::uint64_t order = 0;  // ascending from 1, by their ends
 };
 
-class served_requests {
+class served_requests final : public witness {
  public:
   static constexpr std::size_t kept_max = 2048;
 
-  /// REQUIRES: it was executed.
-  void note(const incoming_request& one, std::string_view service, code how);
+  void note(incoming_request& one, std::string_view service, code how) override;
   /// Those after the one of that order, at most `most`, oldest first.
   std::vector<served_request> since(std::uint64_t order, std::size_t most) const;
 

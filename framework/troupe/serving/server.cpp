@@ -132,6 +132,10 @@ void server::finish_stopping() {
 
 // --- What is told of it --------------------------------------------------------------------------------
 
+void server::show_requests(std::weak_ptr<witness> to) {
+  post([this, to = std::move(to)] { desk_.show_requests(to); });
+}
+
 void server::remember() {
   post([this] { desk_.remember(); });
 }

@@ -72,6 +72,8 @@ class server final : public actor::bound_actor {
     actor::counters counted;
   };
   void inspect(std::function<void(report)> take);
+  /// Every request that is executed from now on, for as long as `to` lives.
+  void show_requests(std::weak_ptr<witness> to);
   /// Keeps requests for whoever follows traces, from now on; and tells of those since, as served_requests
   /// does.
   void remember();

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -85,6 +86,17 @@ struct call_kind {
   item_model items;    // it is answered by a stream of them, where there are any
 };
 
+/// A call that was really made.
+struct recorded_request {
+  duration arrives{0};
+  double work = 0;  // seconds, more than 0
+  duration awaits{0};
+  std::optional<std::uint64_t> key;
+  std::uint32_t method = 0;
+  std::uint32_t router = 0;
+  std::uint32_t replica = 0;  // that executed it then
+};
+
 struct arrival_model {
   double load = .7;  // share of the capacity; unless `rate`
   double rate = 0;   // requests/s
@@ -101,6 +113,8 @@ struct arrival_model {
   std::uint32_t methods = 1;
   std::vector<call_kind> kinds;        // the requests that are left are of `methods`, as drawn
   double critical = 0, sheddable = 0;  // shares of the requests; the others are normal
+  /// Where there are any, these arrive, and nothing is drawn.
+  std::vector<recorded_request> recorded;
 };
 
 struct network_model {

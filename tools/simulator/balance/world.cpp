@@ -68,7 +68,8 @@ result<void> world::enter(const entrant& who) {
              .deadline = what_.deadline,
              .oracle = this,
              .settings = who.settings};
-  if (what_.speed.base.size() > 1)
+  // Speeds that were found in a recording are nobody's weights.
+  if (what_.speed.base.size() > 1 && what_.arrivals.recorded.empty())
     for (const auto& each : places_) of.static_weights.push_back(each.base);
   for (std::uint32_t r = 0; r < what_.routers; ++r) {
     of.router = r;

@@ -137,6 +137,9 @@ class world : public stage, public truth {
   rpc::load_report report(server_index which, std::uint32_t router,
                           refusing now_refusing = refusing::no) const;
   double draw_work();
+  /// Both give its affinity key, if it has one.
+  std::optional<std::uint64_t> draw_request(request& it);
+  std::optional<std::uint64_t> recall_request(request& it);
   std::uint32_t draw_router();
   void draw_kind(request& what);
   rpc::criticality draw_criticality();

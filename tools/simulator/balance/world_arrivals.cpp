@@ -25,6 +25,11 @@ double truncated_mean(double deviation) {
 }  // namespace
 
 void world::schedule_arrival() {
+  if (const auto& recorded = what_.arrivals.recorded; !recorded.empty()) {
+    if (arrived_ < recorded.size())
+      next_.push(start_ + recorded[arrived_].arrives, {happening::kind::request_arrives});
+    return;
+  }
   auto at = now_ - start_;
   for (;;) {
     const double rate = what_.rate_at(at);
@@ -92,14 +97,8 @@ std::uint32_t world::draw_router() {
   return std::min(static_cast<std::uint32_t>(router), what_.routers - 1);
 }
 
-void world::request_arrives() {
-  const auto router = draw_router();
-  const auto slot = all_.open_request();
-  request& it = all_.request(slot);
-  it.router = router;
-  it.arrived = now_;
-  it.deadline = now_ + what_.deadline;
-  it.live = true;
+std::optional<std::uint64_t> world::draw_request(request& it) {
+  it.router = draw_router();
   const auto& model = what_.arrivals;
   if (model.methods > 1) it.method = arrivals_.below(model.methods);
   const auto keys = model.keys > 0 ? model.keys : what_.servers.group > 0 ? what_.servers.count : 0;
@@ -107,15 +106,33 @@ void world::request_arrives() {
   it.work = draw_work();
   draw_kind(it);
   it.criticality = draw_criticality();
+  return model.keys > 0 ? std::optional(mix(it.key + 1)) : std::nullopt;
+}
+
+std::optional<std::uint64_t> world::recall_request(request& it) {
+  const auto& was = what_.arrivals.recorded[arrived_++];
+  it.router = was.router;
+  it.method = was.method;
+  it.work = was.work;
+  it.awaits = was.awaits;
+  return was.key;
+}
+
+void world::request_arrives() {
+  const auto slot = all_.open_request();
+  request& it = all_.request(slot);
+  const auto key = what_.arrivals.recorded.empty() ? draw_request(it) : recall_request(it);
+  it.arrived = now_;
+  it.deadline = now_ + what_.deadline;
+  it.live = true;
   ++live_;
   if (now_ >= start_ + what_.warm_up) ++counted_.requests;
   const auto ref = all_.reference(slot);
   deadlines_.push_back({it.deadline, ref});
-  order placed{ref, {it.method, std::nullopt, {}}, it.deadline, it.criticality};
-  if (model.keys > 0) placed.what.key = mix(it.key + 1);
+  order placed{ref, {it.method, key, {}}, it.deadline, it.criticality};
   schedule_arrival();
   std::uint32_t mark = 0;
-  with_client(router, [&](client& at) { mark = at.begin(placed, now_); });
+  with_client(it.router, [&](client& at) { mark = at.begin(placed, now_); });
   if (all_.current(ref)) all_.request(slot).mark = mark;
 }
 

@@ -1,0 +1,153 @@
+#include "recording.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <set>
+#include <utility>
+
+#include <capnp/serialize.h>
+#include <fcntl.h>
+#include <kj/debug.h>
+#include <kj/io.h>
+
+#include <troupe/reflection/schema_nodes.hpp>
+#include <troupe/reflection/secrets.hpp>
+#include <troupe/wire/catching_kj.hpp>
+#include <troupe/wire/text.hpp>
+
+namespace troupe::traffic {
+
+// --- Writing -------------------------------------------------------------------------------------------
+
+result<recording_writer> recording_writer::create(const std::string& path,
+                                                  const reflection::interface_view& of, std::uint32_t one_in,
+                                                  const std::vector<std::string>& replicas) {
+  const int opened = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (opened < 0 && errno == EEXIST)
+    return {code::already_exists, path + " is there already: remove it, or name another file"};
+  recording_writer made;
+  made.path_ = path;
+  if (opened >= 0) made.file_.reset(::fdopen(opened, "wb"));
+  if (!made.file_) return {code::unavailable, "cannot write " + path + ": " + std::strerror(errno)};
+
+  capnp::MallocMessageBuilder message;
+  auto head = message.initRoot<admin::Recording>();
+  head.setFormat(capnp::typeId<admin::Recording>());
+  head.setService(of.service());
+  head.setOneIn(one_in);
+  auto names = head.initReplicas(static_cast<capnp::uint>(replicas.size()));
+  for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, replicas[i]);
+  head.setInterfaceId(of.schema().getProto().getId());
+  const auto found = reflection::schema_nodes(of.schema());
+  auto nodes = head.initNodes(static_cast<capnp::uint>(found.size()));
+  for (capnp::uint i = 0; i < nodes.size(); ++i) nodes.setWithCaveats(i, found[i].getProto());
+  made.write(message);
+  return made;
+}
+
+void recording_writer::add(admin::RecordedCall::Reader call, std::uint16_t replica) {
+  capnp::MallocMessageBuilder message;
+  message.setRoot(call);
+  message.getRoot<admin::RecordedCall>().setReplica(replica);
+  write(message);
+}
+
+void recording_writer::write(capnp::MessageBuilder& message) {
+  const auto flat = capnp::messageToFlatArray(message);
+  std::fwrite(flat.begin(), sizeof(capnp::word), flat.size(), file_.get());
+}
+
+result<void> recording_writer::flush() {
+  if (std::fflush(file_.get()) == 0 && std::ferror(file_.get()) == 0) return {};
+  return {code::unavailable, "not all of " + path_ + " could be written: is its disk full?"};
+}
+
+// --- Reading -------------------------------------------------------------------------------------------
+
+admin::RecordedCall::Reader recorded_call::facts() const {
+  return capnp::readMessageUnchecked<admin::RecordedCall>(words.begin());
+}
+capnp::DynamicStruct::Reader recorded_call::params() const {
+  return facts().getParams().getAs<capnp::DynamicStruct>(method->params);
+}
+capnp::DynamicStruct::Reader recorded_call::results() const {
+  return facts().getResults().getAs<capnp::DynamicStruct>(method->results);
+}
+
+namespace {
+
+// These throw kj::Exception.
+
+void read_head(kj::InputStream& from, recording& into) {
+  capnp::InputStreamMessageReader message(from);
+  const auto head = message.getRoot<admin::Recording>();
+  KJ_REQUIRE(head.getFormat() == capnp::typeId<admin::Recording>());
+  KJ_REQUIRE(head.getOneIn() > 0);
+  auto view = reflection::interface_view::load(wire::text_of(head.getService()), head.getInterfaceId(),
+                                               head.getNodes());
+  if (!view) KJ_FAIL_REQUIRE("its schema cannot be read");
+  into.interface = std::move(*view);
+  into.one_in = head.getOneIn();
+  for (const auto name : head.getReplicas()) into.replicas.push_back(wire::text_of(name));
+}
+
+/// Made anew by its schema, so that whoever reads it later need not doubt it. Without a method: the schema
+/// has none such.
+recorded_call read_call(kj::InputStream& from, const recording& of) {
+  constexpr std::size_t bytes_max = 16 << 20;
+  constexpr std::uint64_t nanos_max = duration(365 * 24h).count();
+  capnp::InputStreamMessageReader message(from);
+  const auto said = message.getRoot<admin::RecordedCall>();
+  const auto* const method = of.interface.find(said.getInterfaceId(), said.getOrdinal());
+  if (method == nullptr) return {};
+  capnp::MallocMessageBuilder copy;
+  copy.setRoot(said);
+  auto call = copy.getRoot<admin::RecordedCall>();
+  const bool is_sound =
+      said.getReplica() < of.replicas.size() &&
+      std::max({said.getArrivedNanos(), said.getAllowedNanos(), said.getWorkedNanos(),
+                said.getAwaitedNanos()}) < nanos_max &&
+      reflection::copy_without_secrets(said.getParams(), method->params, call.getParams(), bytes_max) &&
+      reflection::copy_without_secrets(said.getResults(), method->results, call.getResults(), bytes_max);
+  KJ_REQUIRE(is_sound);
+  return {method, duration(said.getArrivedNanos()), capnp::canonicalize(call.asReader())};
+}
+
+void put_in_order(std::vector<recorded_call>& calls) {
+  std::stable_sort(calls.begin(), calls.end(),
+                   [](const auto& a, const auto& b) { return a.arrived < b.arrived; });
+  std::set<std::pair<std::uint64_t, std::uint64_t>> names;
+  std::erase_if(calls, [&](const recorded_call& each) {
+    return !names.emplace(each.facts().getCaller(), each.facts().getCall()).second;
+  });
+  const auto first = calls.front().arrived;
+  for (auto& each : calls) each.arrived -= first;
+}
+
+}  // namespace
+
+result<recording> read_recording(const std::string& path) {
+  const int opened = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (opened < 0) return {code::not_found, "cannot read " + path + ": " + std::strerror(errno)};
+  kj::FdInputStream file{kj::AutoCloseFd(opened)};
+  kj::BufferedInputStreamWrapper from(file);
+  recording read;
+  if (!wire::catching_kj(path, [&] { read_head(from, read); }))
+    return {code::invalid_argument, path + " is no recording: troupe record makes one"};
+  const auto whole = wire::catching_kj(path, [&] {
+    while (from.tryGetReadBuffer().size() > 0) read.calls.push_back(read_call(from, read));
+  });
+  if (!whole)
+    read.flaws.push_back(path + " is cut off or damaged after " + std::to_string(read.calls.size()) +
+                         " calls");
+  if (const auto unknown = std::erase_if(read.calls, [](const auto& each) { return each.method == nullptr; }))
+    read.flaws.push_back(std::to_string(unknown) + " calls are left out: the schema in " + path +
+                         " does not have their methods");
+  if (read.calls.empty())
+    return {code::invalid_argument, read.flaws.empty() ? path + " has no call" : read.flaws.front()};
+  put_in_order(read.calls);
+  return read;
+}
+
+}  // namespace troupe::traffic
