@@ -248,6 +248,8 @@ struct Explanation {
   methods @4 :List(MethodTimes);
   isDefault @5 :Bool;
   # Nobody has chosen the policy there: what the interface says counts from the node's first call on.
+  setBy @6 :Text;
+  # Where the policy comes from: default, interface, options, or order (Admin.policy, or the program itself).
 }
 
 struct MethodTimes {

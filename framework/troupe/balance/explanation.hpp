@@ -32,11 +32,15 @@ struct candidate {
   std::string why;  // why it is not picked now: "ejected: 5 failures in a row"; empty if it may be
 };
 
+/// Where a policy comes from: later ones go before earlier ones. An interface counts from the first call by
+/// it.
+enum class policy_source : std::uint8_t { nobody, interface, options, order };
+
 struct explanation {
   std::string service;
   std::string policy;
   std::vector<candidate> candidates;  // best first
-  bool is_default = false;  // nobody has chosen the policy: no option, no order, no call by an interface
+  policy_source set_by = policy_source::nobody;
 };
 
 }  // namespace troupe::balance

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 
 #include <troupe/node/admin_records.hpp>
 #include <troupe/routing/attempt_text.hpp>
@@ -178,7 +179,9 @@ void write_explanation(admin::Explanation::Builder to, const calling::router_act
                        time_point now) {
   to.setService(from.replicas.service);
   to.setPolicy(from.replicas.policy);
-  to.setIsDefault(from.replicas.is_default);
+  to.setIsDefault(from.replicas.set_by == balance::policy_source::nobody);
+  constexpr std::array sources{"default", "interface", "options", "order"};
+  to.setSetBy(sources.at(static_cast<std::size_t>(from.replicas.set_by)));
   to.setMethod(static_cast<std::uint16_t>(from.method));
   auto candidates = to.initCandidates(static_cast<capnp::uint>(from.replicas.candidates.size()));
   for (capnp::uint i = 0; i < candidates.size(); ++i)

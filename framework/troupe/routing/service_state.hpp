@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/balance/explanation.hpp>
 #include <troupe/balance/policy.hpp>
 #include <troupe/balance/replica_set.hpp>
 #include <troupe/retry/budget.hpp>
@@ -31,7 +32,7 @@ struct service_state {
         budget(repeating.repeats(), now),
         hedges(repeating.hedges(), now),
         throttle(now) {
-    if (settings.names_policy_of(name)) chosen = chosen_by::options;
+    if (settings.names_policy_of(name)) chosen = balance::policy_source::options;
   }
 
   std::string name;
@@ -41,8 +42,7 @@ struct service_state {
   std::unique_ptr<balance::policy> policy;
   std::uint32_t aperture;  // as options::aperture
   bool windowed = false;   // there are more replicas than that
-  /// Where the policy comes from: later ones go before earlier ones.
-  enum class chosen_by : std::uint8_t { nobody, interface, options, order } chosen = chosen_by::nobody;
+  balance::policy_source chosen = balance::policy_source::nobody;
   std::optional<owner_hints> owners;  // where it has virtual actors: they go before any policy
   retry::options repeating;
   retry::budget budget;

@@ -36,7 +36,7 @@ std::optional<service_ref> service_table::find_idle() {
   for (int i = 0; i < looks; ++i) {
     next_look_ = (next_look_ + 1) % size();
     const auto& state = *states_[next_look_];
-    if (state.offered_by == 0 && state.calls == 0 && state.chosen != service_state::chosen_by::order)
+    if (state.offered_by == 0 && state.calls == 0 && state.chosen != balance::policy_source::order)
       return next_look_;
   }
   return std::nullopt;
@@ -58,7 +58,7 @@ result<void> service_table::set_policy(std::string_view service, std::unique_ptr
   if (!found) return not_known(service);
   service_state& state = *states_[*found];
   state.policy = std::move(own);
-  state.chosen = service_state::chosen_by::order;
+  state.chosen = balance::policy_source::order;
   return {};
 }
 
@@ -82,8 +82,8 @@ result<void> service_table::restore(std::string_view service) {
   state.replicas.settings_changed();
   state.aperture = settings_.aperture_of(state.name);
   state.policy = balance::make_policy(settings_.policy_of(state.name));
-  state.chosen = settings_.names_policy_of(state.name) ? service_state::chosen_by::options
-                                                       : service_state::chosen_by::nobody;
+  state.chosen = settings_.names_policy_of(state.name) ? balance::policy_source::options
+                                                       : balance::policy_source::nobody;
   return {};
 }
 
@@ -92,7 +92,7 @@ void service_table::take_declared(service_ref service, std::string_view policy) 
   if (!kind) return;
   service_state& state = *states_[service];
   state.policy = balance::make_policy(*kind);
-  state.chosen = service_state::chosen_by::interface;
+  state.chosen = balance::policy_source::interface;
 }
 
 // --- Seeing -------------------------------------------------------------------------------------------
@@ -103,10 +103,10 @@ balance::explanation service_table::explain(service_ref service, std::uint32_t m
   service_state& state = *states_[service];
   const std::uint32_t group = balance::replica_set::group_of(method);
   balance::explanation told{state.name, std::string(state.policy->name()), state.replicas.explain(group, now),
-                            state.chosen == service_state::chosen_by::nobody};
+                            state.chosen};
   if (state.owners) {
     told.policy = rpc::owner_policy;
-    told.is_default = false;
+    told.set_by = balance::policy_source::interface;
     const std::uint64_t first = key.value_or(0), keys = key ? 1 : ownership::shard_count;
     owner_hints hints = *state.owners;  // who looks on changes no choice
     for (std::uint64_t i = 0; i < keys; ++i) {

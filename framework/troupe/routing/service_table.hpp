@@ -66,7 +66,7 @@ class service_table {
     if (state.owners) return;
     if (policy == rpc::owner_policy)
       state.owners.emplace();
-    else if (state.chosen == service_state::chosen_by::nobody)
+    else if (state.chosen == balance::policy_source::nobody)
       take_declared(service, policy);
   }
 

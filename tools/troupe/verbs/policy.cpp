@@ -3,6 +3,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include <troupe/balance/score.hpp>
+
 #include "../ask_all.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
@@ -43,6 +45,18 @@ void write_policy(admin::Admin::PolicyParams::Builder to, const policy_options& 
   }
 }
 
+/// "load=0.8", of each term whose weight is not the default.
+std::vector<std::string> unusual_weights(admin::Explanation::Reader seen) {
+  std::vector<std::string> found;
+  if (seen.getCandidates().size() == 0) return found;
+  for (const auto term : seen.getCandidates()[0].getTerms())
+    for (std::size_t i = 0; i < balance::score_terms; ++i)
+      if (const auto known = static_cast<balance::score_term>(i);
+          to_string(known) == term.getName().cStr() && balance::weight_of({}, known) != term.getWeight())
+        found.push_back(std::string(to_string(known)) + "=" + json(term.getWeight()).dump());
+  return found;
+}
+
 void show(const common_options& common, const connection& to, const policy_options& wanted) {
   const auto asked = to.answering(wanted.node);
   const auto told = ask_all(asked, [&](const auto& one) {
@@ -52,18 +66,22 @@ void show(const common_options& common, const connection& to, const policy_optio
         .within(ask_within);
   });
   const auto declared = to.describe(wanted.service).policy();
-  json shown = json::object();
-  table rows({{"NODE"}, {"CHOOSES BY"}});
+  json shown = {{"service", wanted.service}};
+  table rows({{"NODE"}, {"CHOOSES BY"}, {"SET BY"}, {"OWN WEIGHTS"}});
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    const bool is_default = told[i] && told[i]->getExplanation().getIsDefault() && !declared.empty();
-    const std::string name = is_default ? declared
-                             : told[i]  ? told[i]->getExplanation().getPolicy().cStr()
-                                        : "";
-    shown[asked[i].name] = name;
-    rows.add({asked[i].name, name.empty() ? "-" : name});
+    const auto& node = asked[i].name;
+    const auto seen = told[i] ? told[i]->getExplanation() : admin::Explanation::Reader();
+    const bool is_declared = seen.getIsDefault() && !declared.empty();
+    const std::string name = is_declared ? declared : seen.getPolicy().cStr();
+    const std::string set_by = is_declared ? "interface" : seen.getSetBy().cStr();
+    const auto weights = unusual_weights(seen);
+    shown["policies"][node] = name;
+    shown["setBy"][node] = set_by;
+    shown["weights"][node] = weights;
+    rows.add({node, name.empty() ? "-" : name, set_by, weights.empty() ? "-" : joined(weights)});
   }
   if (common.format == format::json)
-    print_json(json::object({{"service", wanted.service}, {"policies", std::move(shown)}}));
+    print_json(shown);
   else
     rows.print();
 }
@@ -118,7 +136,7 @@ void add_policy_verb(command_line& to) {
   const auto wanted = std::make_shared<policy_options>();
   auto* verb =
       to.verb("policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
-              "  troupe policy shop.Cart                                      by what it is chosen\n"
+              "  troupe policy shop.Cart                                      what is set where\n"
               "  troupe policy shop.Cart round_robin                          every node that is there now\n"
               "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
               "  troupe policy shop.Cart dynamic_score --node web-1\n"
