@@ -1,4 +1,5 @@
-# Each example is a folder with a README, a cluster file and a test that runs it.
+# Each example is a folder with a README, a cluster file and a test that runs it. starter is a project of its own,
+# which `troupe new` writes and tests/package builds.
 add_subdirectory(bank)
 add_subdirectory(feed)
 add_subdirectory(hello)

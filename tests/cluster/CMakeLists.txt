@@ -12,6 +12,7 @@ troupe_add_test(cluster
     traffic_test.cpp
     trust_test.cpp
     upgrade_test.cpp
+    workbench_test.cpp
   LINKS troupe::troupe idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL)
 troupe_add_idl(troupe_test_cluster

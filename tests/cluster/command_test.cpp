@@ -58,7 +58,7 @@ TEST_CASE("the command runs a cluster, calls it, hurts it, and leaves nothing be
   CHECK(at.troupe("up --no-gateway " + at.hello()).code == 4);  // it is up
 
   CHECK(at.succeeds(greet).read().at("greeting").get<std::string>() == "Hello, Ann!");
-  CHECK(at.succeeds(std::string(greet) + " --on greeter-2").read().at("from").get<std::string>() ==
+  CHECK(at.succeeds(std::string(greet) + " --node greeter-2").read().at("from").get<std::string>() ==
         "greeter-2");
 
   const auto both = at.succeeds(std::string(greet) + " --all -o json").read();
@@ -72,7 +72,7 @@ TEST_CASE("the command runs a cluster, calls it, hurts it, and leaves nothing be
   CHECK(at.troupe("kill greeter-2").code == 1);
   at.succeeds("restart greeter-2");
   CHECK(at.state_of("greeter-2") == "running");
-  CHECK(at.succeeds(std::string(greet) + " --on greeter-2").read().at("from").get<std::string>() ==
+  CHECK(at.succeeds(std::string(greet) + " --node greeter-2").read().at("from").get<std::string>() ==
         "greeter-2");
 
   // One is frozen: the same.
@@ -84,7 +84,7 @@ TEST_CASE("the command runs a cluster, calls it, hurts it, and leaves nothing be
 
   const auto scaled = at.succeeds("scale greeter=3 -o json").read();
   CHECK(scaled.at("added").get<std::vector<std::string>>() == std::vector<std::string>{"greeter-3"});
-  CHECK(at.succeeds(std::string(greet) + " --on greeter-3").read().at("from").get<std::string>() ==
+  CHECK(at.succeeds(std::string(greet) + " --node greeter-3").read().at("from").get<std::string>() ==
         "greeter-3");
   CHECK(has(at.succeeds("logs greeter-3").out, "node greeter-3 is ready"));
   pids.merge(pids_of(at.succeeds("ps -o json").read()));
@@ -115,7 +115,7 @@ TEST_CASE("the command tells who is in a cluster, and what they serve") {
         std::vector<std::string>{"greeter-1", "greeter-2"});
   CHECK(at.succeeds("wait hello.Greeter --replicas 2").out ==
         "hello.Greeter is served by greeter-1, greeter-2\n");
-  const auto waited = at.troupe("wait hello.Greeter --replicas 3 --within 200ms");
+  const auto waited = at.troupe("wait hello.Greeter --replicas 3 --timeout 200ms");
   CHECK(waited.code == 1);
   CHECK(waited.err.find("after 200 ms hello.Greeter has 2 of 3 replicas: greeter-1, greeter-2") !=
         std::string::npos);
@@ -133,7 +133,7 @@ TEST_CASE("the command changes how replicas are chosen, at one node or at all, a
   const desk at;
   at.succeeds("up --no-gateway " + at.hello());
   at.succeeds("policy hello.Greeter round_robin --node greeter-1");
-  const auto view = at.succeeds("explain hello.Greeter --from greeter-1 -o json").read().at("views").front();
+  const auto view = at.succeeds("explain hello.Greeter --node greeter-1 -o json").read().at("views").front();
   CHECK(view.at("from").get<std::string>() == "greeter-1");
   CHECK(view.at("policy").get<std::string>() == "round_robin");
   REQUIRE(view.at("candidates").size() == 2);
@@ -164,12 +164,12 @@ TEST_CASE("the command makes a service fail, tells what became of it, and lets a
   const desk at;
   at.succeeds("up --no-gateway " + at.hello());
   at.succeeds("fault greeter-1 hello.Greeter --fail 100");
-  const auto refused = at.troupe(std::string(greet) + " --on greeter-1");
+  const auto refused = at.troupe(std::string(greet) + " --node greeter-1");
   CHECK(refused.code == 1);
   CHECK(has(refused.err, "hello.Greeter.greet"));
   CHECK(has(refused.err, "1  greeter-1"));
   at.succeeds("fault greeter-1 hello.Greeter");
-  at.succeeds(std::string(greet) + " --on greeter-1");
+  at.succeeds(std::string(greet) + " --node greeter-1");
   const auto numbers = at.succeeds("stats greeter-1 -o json").read().at("nodes").front();
   CHECK(numbers.at("services").front().at("name").get<std::string>() == "hello.Greeter");
   CHECK(numbers.at("services").front().at("requests").get<int>() == 2);
@@ -203,7 +203,7 @@ TEST_CASE("the command tells who came and went, how far apart they are, and lets
   // What one node has seen, line by line.
   const auto history = [&] {
     std::vector<json> all;
-    std::istringstream lines(at.succeeds("members --watch --for 100ms --from greeter-1 -o json").out);
+    std::istringstream lines(at.succeeds("members --watch --for 100ms --node greeter-1 -o json").out);
     for (std::string line; std::getline(lines, line);) all.push_back(json::parse(line));
     return all;
   };
@@ -222,7 +222,7 @@ TEST_CASE("the command tells who came and went, how far apart they are, and lets
     ::kill(second, SIGKILL);
   });
   const auto watched =
-      at.troupe("members --watch --from greeter-1", "timeout --preserve-status --signal INT 20");
+      at.troupe("members --watch --node greeter-1", "timeout --preserve-status --signal INT 20");
   killer.join();
   CHECK(watched.code == 0);
   CHECK(has(watched.out, "ADDRESS"));
@@ -232,7 +232,7 @@ TEST_CASE("the command tells who came and went, how far apart they are, and lets
   at.succeeds("restart greeter-2");
   const auto left = at.succeeds("leave greeter-2 -o json").read();
   CHECK(left.at("known").get<int>() == 1);
-  const auto members = at.succeeds("members --from greeter-1 -o json").read().at("members");
+  const auto members = at.succeeds("members --node greeter-1 -o json").read().at("members");
   REQUIRE(members.size() == 2);
   CHECK(members[members[0].at("name") == "greeter-2" ? 0 : 1].at("state").get<std::string>() == "left");
   CHECK(eventually([&] { return at.state_of("greeter-2") == "exited"; }));
@@ -254,7 +254,7 @@ TEST_CASE("two clusters of one name become one when a node of one is told to joi
   const auto up = there.succeeds("up --no-gateway cluster.toml -o json").read();
   CHECK(here.succeeds("members -o json").read().at("members").size() == 2);
   const auto address = up.at("nodes")[1].at("address").get<std::string>();
-  const auto joined = here.succeeds("join " + address + " --from greeter-2 -o json").read();
+  const auto joined = here.succeeds("join " + address + " --node greeter-2 -o json").read();
   CHECK(joined.at("node").get<std::string>() == "greeter-2");
   for (const auto* at : {&here, &there}) {
     std::size_t known = 0;
@@ -359,8 +359,8 @@ TEST_CASE("what became of a call is told by the node that made it") {
   CHECK(chosen_by() == "consistent_hash");  // as the IDL says, also before the first call
   for (const auto* node : {"inventory-1", "inventory-2"})
     at.succeeds(std::string("fault ") + node + " shop.Inventory --fail 100");
-  at.succeeds(R"(call shop.Cart.add '{"user": "ann", "item": {"name": "tea", "count": 2}}' --on cart-1)");
-  const auto failed = at.troupe(R"(call shop.Cart.checkout '{"user": "ann"}' --on cart-1)");
+  at.succeeds(R"(call shop.Cart.add '{"user": "ann", "item": {"name": "tea", "count": 2}}' --node cart-1)");
+  const auto failed = at.troupe(R"(call shop.Cart.checkout '{"user": "ann"}' --node cart-1)");
   CHECK(failed.code == 1);
   CHECK(has(failed.err, "\n  call: "));  // of the command's own call: the cart's are told by the cart's node
 
@@ -426,7 +426,6 @@ TEST_CASE("what cannot be done is said, by a code that does not change") {
   const desk at;
   CHECK(at.troupe("--help").code == 0);
   CHECK(has(at.troupe("call --help").out, "Examples:"));
-  CHECK(at.troupe("").code == 2);
   CHECK(at.troupe("bogus").code == 2);
   const auto mistyped = at.troupe("members --wacth");
   CHECK(mistyped.code == 2);
@@ -471,5 +470,5 @@ TEST_CASE("what cannot be done is said, by a code that does not change") {
   CHECK(wrong.code == 2);
   CHECK(has(wrong.err, "there is no field 'nam'"));
   CHECK(has(wrong.err, "parameters: (name :Text)"));
-  CHECK(at.troupe(std::string(greet) + " --on nobody").code == 3);
+  CHECK(at.troupe(std::string(greet) + " --node nobody").code == 3);
 }

@@ -22,7 +22,7 @@ TEST_CASE("gossip keys are made, shown and changed, and a node that was away fin
   CHECK(has(here.succeeds("keys").out, old));
   (void)here.succeeds("kill greeter-3");
   const auto fresh =
-      here.succeeds("keys install --from greeter-2 -o json").read().at("key").get<std::string>();
+      here.succeeds("keys install --node greeter-2 -o json").read().at("key").get<std::string>();
   auto refused = here.troupe("keys retire " + old);
   CHECK(refused.code == 1);
   CHECK(has(refused.err, "greeter-1, greeter-2"));

@@ -45,6 +45,8 @@ if(clang AND NOT flags AND NOT clang STREQUAL compiler)
   build_and_use("release by clang" "${clang}" Release -Dcapnproto_first=ON)
 endif()
 
+step("${CMAKE_COMMAND}" -E env "CXX=${compiler}" "CXXFLAGS=${flags}" "${CMAKE_CURRENT_LIST_DIR}/new_project.sh")
+
 # By its sources, in a build that has targets of the same names: nothing of Troupe's is installed with it.
 set(made "${project}/embedding")
 step("${CMAKE_COMMAND}" -S "${embedded}" -B "${made}" -G "${generator}" "-Dtroupe=${source}"

@@ -22,7 +22,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::int64_t replicas_max = 1000;
-constexpr std::size_t name_bytes_max = 56;  // with "-1000" and room: a node's name has 64
 
 /// The tables of options that it may have. Those that files of options have in [node] are in [options]: here
 /// [node] is the list of its nodes.

@@ -39,6 +39,9 @@
 
 namespace troupe::local {
 
+/// Of a cluster, and of a group: the name of a node has a number besides.
+inline constexpr std::size_t name_bytes_max = 56;
+
 /// Replicas of one program.
 struct node_group {
   std::string name;                         // 1 to 56 characters, see base/name.hpp
@@ -49,6 +52,8 @@ struct node_group {
   std::filesystem::path working_directory;  // absolute, or empty: that of whoever starts it
   std::uint16_t first_port = 0;             // 0: free ones
   std::string verb;                         // of a program that has some: it goes before the options
+
+  friend bool operator==(const node_group&, const node_group&) = default;
 };
 
 struct cluster_file {
@@ -58,6 +63,8 @@ struct cluster_file {
   std::vector<std::string> services;  // how each is chosen, as nodes take it after --service
   bool insecure = false;              // no key is made when the cluster is started
   bool certificates = false;          // besides the key
+
+  friend bool operator==(const cluster_file&, const cluster_file&) = default;
 };
 
 /// `path` is the file, or a folder with a cluster.toml. Programs are looked up: an absolute path, else beside

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include <troupe/base/name.hpp>
+#include <troupe/base/nearest_name.hpp>
 #include <troupe/node/keys.hpp>
 #include <troupe/node/options_file.hpp>
 
@@ -80,15 +81,17 @@ local_cluster::ending end_one(node_record& node, duration limit) {
 template <class Nodes>
 error no_node(const std::string& cluster, std::string_view name, const Nodes& nodes) {
   std::string names;
+  std::vector<std::string_view> known;
   std::string members;
   for (const auto& node : nodes) {
     names += (names.empty() ? "" : ", ") + node.name;
+    known.push_back(node.name);
     if (node.group == name) members += (members.empty() ? "" : ", ") + node.name;
   }
   if (!members.empty())
     return {code::not_found, std::string(name) + " is a group of nodes: say which of " + members};
-  return {code::not_found,
-          "cluster " + cluster + " has no node '" + std::string(name) + "'; there are " + names};
+  return {code::not_found, "cluster " + cluster + " has no node '" + std::string(name) + "'; there are " +
+                               names + did_you_mean(name, known)};
 }
 
 result<node_record*> find_record(cluster_state& state, std::string_view name) {
@@ -123,9 +126,13 @@ node_group* find_group(cluster_state& state, std::string_view name) {
 
 error no_group(const cluster_state& state, std::string_view name) {
   std::string names;
-  for (const auto& group : state.groups) names += (names.empty() ? "" : ", ") + group.name;
-  return {code::not_found,
-          "cluster " + state.cluster + " has no group '" + std::string(name) + "'; there are " + names};
+  std::vector<std::string_view> known;
+  for (const auto& group : state.groups) {
+    names += (names.empty() ? "" : ", ") + group.name;
+    known.push_back(group.name);
+  }
+  return {code::not_found, "cluster " + state.cluster + " has no group '" + std::string(name) +
+                               "'; there are " + names + did_you_mean(name, known)};
 }
 
 /// Whether `up` made this folder, or may: where there is no state, it holds a lock at most.

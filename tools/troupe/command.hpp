@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <stdexcept>
 #include <string>
 
@@ -10,6 +11,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/calling/call_error.hpp>
 
 namespace troupe::command {
 
@@ -22,14 +24,20 @@ enum exit_code : int {
   not_started = 4,    // a cluster could not be started
 };
 
-/// Ends the command: one message on stderr, and the exit code. Only main catches it.
+/// Ends the command: one message on stderr, and the exit code.
 class stopped : public std::runtime_error {
  public:
   stopped(exit_code code, const std::string& text) : std::runtime_error(text), code_(code) {}
+  /// For a call that has failed, with its whole story.
+  stopped(exit_code code, const call_error& cause)
+      : std::runtime_error(cause.explain()), code_(code), cause_(cause) {}
+
   exit_code code() const { return code_; }
+  const std::optional<call_error>& cause() const { return cause_; }
 
  private:
   exit_code code_;
+  std::optional<call_error> cause_;
 };
 
 /// The value, or the end: not_found is nothing_there, everything else is `otherwise`.
@@ -82,7 +90,8 @@ inline CLI::Option* add_duration(CLI::App* to, const std::string& name, duration
       ->type_name("DURATION");
 }
 
-/// Adds every verb of verbs/, in the order of the list in CMakeLists.txt, which is that of --help.
+/// Adds every verb of verbs/, in the order and the groups of the list in CMakeLists.txt, which are those of
+/// --help.
 void add_verbs(command_line& to);
 
 }  // namespace troupe::command

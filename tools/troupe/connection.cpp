@@ -98,7 +98,7 @@ node_id connection::require(const std::string& name) const {
     if (should_answer(one)) names.push_back(one.name);
   }
   throw stopped(nothing_there,
-                "cluster " + cluster_ + " has no node '" + name + "'; there are " + joined(names));
+                "cluster " + cluster_ + " has no node '" + name + "'" + instead_of(name, names));
 }
 
 membership::member connection::asked(const std::string& from) const {
@@ -137,8 +137,9 @@ std::vector<membership::member> connection::serving(const std::string& service) 
   std::vector<std::string> dead;
   for (const auto& one : members())
     if (one.state == membership::state::dead || has_ended(one.name)) dead.push_back(one.name);
-  throw stopped(nothing_there, "nobody in cluster " + cluster_ + " serves '" + service + "'; there are " +
-                                   joined(known) + (dead.empty() ? "" : "; dead are " + joined(dead)));
+  throw stopped(nothing_there, "nobody in cluster " + cluster_ + " serves '" + service + "'" +
+                                   (dead.empty() ? "" : "; dead are " + joined(dead)) +
+                                   instead_of(service, known));
 }
 
 connection::target connection::target_of(const std::string& name) const {

@@ -42,7 +42,7 @@ class connection {
   std::vector<membership::member> answering(const std::string& only) const;
   /// The id of the node called so. Throws stopped, listing the names.
   node_id require(const std::string& name) const;
-  /// Who is asked when it does not matter whom: --from when it was given, else the first that should answer.
+  /// Who is asked when it does not matter whom: --node when it was given, else the first that should answer.
   membership::member asked(const std::string& from) const;
   /// Whether anybody who should answer serves it.
   bool is_served(const std::string& service) const;
@@ -82,7 +82,7 @@ inline exit_code exit_code_of(const call_error& problem) {
 /// The results of a call that has to succeed; keeps them. Throws stopped with the whole story.
 template <class Results>
 response<Results> need(response<Results> from) {
-  if (!from) throw stopped(exit_code_of(from.error()), from.error().explain());
+  if (!from) throw stopped(exit_code_of(from.error()), from.error());
   return from;
 }
 

@@ -1,20 +1,17 @@
 // The command `troupe`: runs clusters on this machine, looks into running ones, and calls their services.
-#include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <exception>
-#include <regex>
+#include <nlohmann/json.hpp>
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
-#include <troupe/base/nearest_name.hpp>
 #include <troupe/base/printable.hpp>
+#include <troupe/gateway/reply.hpp>
 
 #include "command.hpp"
+#include "misuse.hpp"
+#include "output.hpp"
 
 namespace {
 
@@ -25,6 +22,7 @@ constexpr const char* about =
 
 constexpr const char* footer =
     "Examples:\n"
+    "  troupe new demo && cd demo && troupe dev                 begin a project\n"
     "  troupe up examples/hello                                 start a cluster\n"
     "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'        call it\n"
     "  troupe kill greeter-1                                    kill a node, and call again\n"
@@ -39,55 +37,30 @@ constexpr const char* footer =
     "  3  nothing there: no cluster is up, no such node, group or service\n"
     "  4  a cluster could not be started\n"
     "\n"
-    "A cluster's state and logs are in .troupe/CLUSTER under the current folder, until troupe down.\n";
+    "A cluster's state and logs are in .troupe/CLUSTER where it was started, until troupe down.\n"
+    "They are found from the folders below, too.\n";
 
-std::vector<std::string_view> options_of(const CLI::App& verb) {
-  std::vector<std::string_view> names;
-  for (const auto* const option : verb.get_options())
-    for (const auto& name : option->get_lnames()) names.push_back(name);
-  return names;
+/// As a gateway answers it, so that programs know one form of an error.
+nlohmann::ordered_json complaint_json(const stopped& problem) {
+  using troupe::gateway::refusal;
+  const troupe::error own{problem.code() == misused         ? troupe::code::invalid_argument
+                          : problem.code() == nothing_there ? troupe::code::not_found
+                                                            : troupe::code::unknown,
+                          problem.what()};
+  const auto told = problem.cause() ? refusal(*problem.cause()) : refusal(own);
+  return {{"error", nlohmann::ordered_json::parse(told.body)}, {"exitCode", problem.code()}};
 }
 
-/// The parser's own phrases, as people would say it.
-std::string plain(const std::string& text) {
-  static const std::array<std::pair<std::regex, const char*>, 4> phrases{
-      {{std::regex("Could not convert: (\\S+) = (.*)"), "$1: '$2' is no number"},
-       {std::regex("Value (\\S+) not in range (\\S+) to (\\S+)"), "'$1' is no number from $2 to $3"},
-       {std::regex("(\\S+) not in \\{(.*)\\}"), "'$1' is none of $2"},
-       {std::regex("(\\S+) excludes (\\S+)"), "$1 and $2 exclude each other"}}};
-  auto said = text;
-  for (const auto& [theirs, ours] : phrases) said = std::regex_replace(said, theirs, ours);
-  return said;
-}
-
-/// What is wrong with the command line, and where to look.
-std::string misuse(const CLI::ParseError& problem, const CLI::App& app) {
-  const CLI::App* verb = &app;
-  std::string line = app.get_name();
-  while (!verb->get_subcommands().empty()) {
-    verb = verb->get_subcommands().front();
-    line += " " + verb->get_name();
-  }
-  auto text = plain(problem.what());
-  const auto rest = app.remaining(true);
-  if (text.ends_with(" missing")) {
-    text = text.substr(0, text.find(':')) + " needs a value";
-  } else if (dynamic_cast<const CLI::ExtrasError*>(&problem) != nullptr && !rest.empty()) {
-    const auto& word = rest.front();
-    const auto name = std::string_view(word).substr(std::min(word.find_first_not_of('-'), word.size()));
-    text = word.starts_with("-") ? "there is no option '" + word + "'" +
-                                       troupe::did_you_mean(name.substr(0, name.find('=')), options_of(*verb))
-                                 : "'" + word + "' is more than " + line + " takes";
-  } else if (!verb->get_subcommands([](const CLI::App*) { return true; }).empty()) {
-    text = line + " needs a verb of its own";
-  }
-  return text + " (" + line + " --help tells more)";
-}
-
-int complain(const std::string& text, int code) {
-  if (text.empty()) return code;  // it has been said
-  std::fprintf(stderr, "troupe: %s\n", troupe::printable(text).c_str());
-  return code;
+int complain(const CLI::App& app, const stopped& problem) {
+  if (*problem.what() == '\0') return problem.code();  // it has been said
+  // As it was typed: of a line that makes no sense, no option need have had its effect.
+  const auto& formats = app.get_option("--output")->results();
+  const auto text = !formats.empty() && formats.back() == "json"
+                        ? json_text(complaint_json(problem), layout::one_line)
+                        : "troupe: " + troupe::printable(problem.what());
+  std::fflush(stdout);
+  std::fprintf(stderr, "%s\n", text.c_str());
+  return problem.code();
 }
 
 }  // namespace
@@ -95,6 +68,7 @@ int complain(const std::string& text, int code) {
 int main(int argc, char** argv) {
   CLI::App app(about, "troupe");
   app.footer(footer);
+  app.get_formatter()->label("SUBCOMMAND", "VERB");
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "troupe " TROUPE_VERSION);
@@ -121,20 +95,18 @@ int main(int argc, char** argv) {
   command_line line{app, common, chosen};
   add_verbs(line);
   try {
+    if (argc == 1) throw CLI::CallForHelp();
     app.parse(argc, argv);
     chosen();
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
-      return complain(std::string("not all of the output could be written: ") + std::strerror(errno), failed);
+      throw stopped(failed, std::string("not all of the output could be written: ") + std::strerror(errno));
     return done;
   } catch (const CLI::ParseError& problem) {
     if (problem.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) return app.exit(problem), done;
-    if (app.get_subcommands().empty() && !app.remaining().empty())
-      return complain("there is no verb '" + app.remaining().front() + "'; troupe --help lists them",
-                      misused);
-    return complain(misuse(problem, app), misused);
+    return complain(app, {misused, misuse(problem, app)});
   } catch (const stopped& problem) {
-    return complain(problem.what(), problem.code());
+    return complain(app, problem);
   } catch (const std::exception& problem) {
-    return complain(problem.what(), failed);
+    return complain(app, {failed, problem.what()});
   }
 }

@@ -9,6 +9,8 @@
 
 #include <unistd.h>
 
+#include <troupe/base/nearest_name.hpp>
+
 namespace troupe::command {
 
 namespace {
@@ -142,6 +144,11 @@ std::string joined(const std::vector<std::string>& texts, const std::string& by)
   std::string all;
   for (const auto& one : texts) all += (all.empty() ? "" : by) + one;
   return all;
+}
+
+std::string instead_of(const std::string& mistyped, const std::vector<std::string>& names) {
+  if (names.empty()) return {};
+  return "; there are " + joined(names) + did_you_mean(mistyped, {names.begin(), names.end()});
 }
 
 }  // namespace troupe::command

@@ -72,5 +72,7 @@ std::string fixed(double number, int digits);
 std::string clock_text(std::uint64_t ago_micros);
 colour colour_of_state(const std::string& state);
 std::string joined(const std::vector<std::string>& texts, const std::string& by = ", ");
+/// The end of an error about a name: "; there are cart, desk; did you mean 'cart'?".
+std::string instead_of(const std::string& mistyped, const std::vector<std::string>& names);
 
 }  // namespace troupe::command

@@ -8,6 +8,9 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <troupe/base/endpoint.hpp>
 #include <troupe/transport/socket.hpp>
 
@@ -25,10 +28,23 @@ using json = nlohmann::ordered_json;
 
 constexpr duration ready_limit = std::chrono::seconds(30);
 
+/// The .troupe of the current folder, or of the nearest above it. Not another user's there, as in /tmp: a
+/// state names programs that would be run.
+fs::path nearest_state() {
+  const auto current = fs::current_path();
+  for (auto folder = current;; folder = folder.parent_path()) {
+    struct stat about {};
+    if (::lstat((folder / ".troupe").c_str(), &about) == 0 &&
+        (folder == current || about.st_uid == ::geteuid()))
+      return folder / ".troupe";
+    if (!folder.has_relative_path()) return current / ".troupe";
+  }
+}
+
 std::vector<std::string> clusters_here() {
   std::vector<std::string> names;
   std::error_code ignored;
-  for (const auto& one : fs::directory_iterator(fs::path(".troupe"), ignored))
+  for (const auto& one : fs::directory_iterator(nearest_state(), ignored))
     if (fs::exists(one.path() / "state.json", ignored)) names.push_back(one.path().filename().string());
   std::sort(names.begin(), names.end());
   return names;
@@ -45,6 +61,19 @@ json to_json(const local::node_status& node) {
 }
 
 constexpr const char* gateway_option = "--gateway.listen";
+
+/// Lets the cluster begin with a node more, which answers HTTP for it; at port 8080 where that is free.
+void add_gateway(local::cluster_file& to) {
+  endpoint usual = parse_endpoint(usual_gateway_address).value();
+  if (const auto is_free = transport::listen_by_tcp(usual); !is_free)
+    if (const auto other = local::find_free_ports(1)) usual.port = other->front();
+  auto options = to.options;
+  options.insert(options.end(), {gateway_option, to_string(usual)});
+  to.groups.push_back({.name = "gateway",
+                       .program = fs::read_symlink("/proc/self/exe"),
+                       .arguments = std::move(options),
+                       .verb = "gateway"});
+}
 
 /// "127.0.0.1:8080"; empty where nobody is told to answer HTTP.
 std::string http_address_of(const local::local_cluster& of) {
@@ -86,7 +115,8 @@ local::local_cluster local_cluster_of(const common_options& common) {
   auto name = common.cluster;
   if (name.empty() && names.empty())
     throw stopped(nothing_there, "no cluster is up here (there is no .troupe folder in " +
-                                     fs::current_path().string() + "): start one with troupe up PATH");
+                                     fs::current_path().string() +
+                                     " or above): start one with troupe up PATH");
   if (name.empty() && names.size() > 1)
     throw stopped(misused, "several clusters are up: say --cluster with one of " + joined(names));
   if (name.empty()) name = names.front();
@@ -94,12 +124,12 @@ local::local_cluster local_cluster_of(const common_options& common) {
     throw stopped(nothing_there, "cluster '" + name + "' is not up here" +
                                      (names.empty() ? "" : "; there are " + joined(names)) +
                                      ": start it with troupe up PATH");
-  return take(local::local_cluster::open(local::default_folder(name)));
+  return take(local::local_cluster::open(nearest_state() / name));
 }
 
 std::optional<local::local_cluster> local_cluster_at(const std::string& address) {
   for (const auto& name : clusters_here())
-    if (auto one = local::local_cluster::open(local::default_folder(name)))
+    if (auto one = local::local_cluster::open(nearest_state() / name))
       for (const auto& node : one->nodes())
         if (node.address == address) return std::move(*one);
   return std::nullopt;
@@ -110,16 +140,37 @@ void await_ready(const local::local_cluster& here, std::vector<std::string> name
     throw stopped(failed, ready.error().text);
 }
 
-void add_gateway(local::cluster_file& to) {
-  endpoint usual = parse_endpoint(usual_gateway_address).value();
-  if (const auto is_free = transport::listen_by_tcp(usual); !is_free)
-    if (const auto other = local::find_free_ports(1)) usual.port = other->front();
-  auto options = to.options;
-  options.insert(options.end(), {gateway_option, to_string(usual)});
-  to.groups.push_back({.name = "gateway",
-                       .program = fs::read_symlink("/proc/self/exe"),
-                       .arguments = std::move(options),
-                       .verb = "gateway"});
+void add_start_options(CLI::App* verb, start_options& into) {
+  verb->add_option("--log-level", into.log_level, "of the nodes: trace, debug, info, warn, error, off")
+      ->capture_default_str();
+  verb->add_flag("--no-gateway", into.no_gateway, "no node more that answers HTTP");
+  add_duration(verb, "--timeout", into.limit, "how long it may take (30s)");
+}
+
+local::local_cluster start_cluster(const common_options& common, local::cluster_file file,
+                                   const start_options& options) {
+  if (!common.cluster.empty()) file.name = common.cluster;
+  if (!options.no_gateway) add_gateway(file);
+  // Also when they are restarted from a folder below.
+  for (auto& group : file.groups)
+    if (group.working_directory.empty()) group.working_directory = fs::current_path();
+  auto made = local::local_cluster::up(
+      file, {.folder = local::default_folder(file.name), .log_level = options.log_level});
+  if (!made) throw stopped(not_started, made.error().text);
+
+  progress_line progress;
+  const auto show = [&](std::size_t ready, std::size_t all) {
+    progress.show(made->name() + ": " + std::to_string(ready) + " of " + std::to_string(all) +
+                  " nodes ready");
+  };
+  show(0, made->nodes().size());
+  const auto ready = local::wait_until_ready(*made, {}, options.limit, show);
+  progress.end();
+  if (!ready) {
+    (void)made->down(std::chrono::seconds(2));
+    throw stopped(not_started, ready.error().text + "\ncluster " + made->name() + " was ended again");
+  }
+  return *std::move(made);
 }
 
 void print_nodes(const common_options& common, const local::local_cluster& of) {

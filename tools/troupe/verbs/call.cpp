@@ -14,6 +14,7 @@
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
+#include "idl_check/release.hpp"
 
 namespace troupe::command {
 
@@ -25,7 +26,21 @@ struct call_options {
   std::string on;
   bool all = false;
   duration timeout{0};
+  std::string idl;
+  std::vector<std::string> imports;
 };
+
+reflection::interface_view declared_in_file(const call_options& options, const std::string& service) {
+  const idl_check::schema_source source{.import_folders = {options.imports.begin(), options.imports.end()}};
+  auto read = take(idl_check::read_release({options.idl}, source), misused);
+  std::vector<std::string> names;
+  for (auto& one : read.services) {
+    if (one.service() == service) return std::move(one);
+    names.push_back(one.service());
+  }
+  throw stopped(nothing_there,
+                options.idl + " declares no service '" + service + "'" + instead_of(service, names));
+}
 
 /// Of each replica; the command fails where one of them does.
 template <class Answers, class Text>
@@ -63,7 +78,7 @@ void send_lines(const reflection::method_view& method, Stream& to) {
 /// The head, where there is more in it than the stream, and each item as it comes, a line each.
 template <class Stream>
 void print_stream(const reflection::method_view& method, Stream& items) {
-  if (!items) throw stopped(failed, items.error().explain());
+  if (!items) throw stopped(failed, items.error());
   const auto print = [](capnp::AnyPointer::Reader what, capnp::Type type) {
     std::puts(take(reflection::to_json_line(what, type)).c_str());
     std::fflush(stdout);
@@ -72,7 +87,7 @@ void print_stream(const reflection::method_view& method, Stream& items) {
   try {
     while (const auto item = items.next().wait()) print(*item, *method.item);
   } catch (const call_failed& broke) {
-    throw stopped(failed, broke.problem().explain());
+    throw stopped(failed, broke.problem());
   }
 }
 
@@ -85,7 +100,7 @@ void call_with_streams(const reflection::caller& by, const reflection::method_vi
   }
   if (!method.item) {
     auto sending = prepared(by.start_upload(method, params)).wait();
-    if (!sending) throw stopped(failed, sending.error().explain());
+    if (!sending) throw stopped(failed, sending.error());
     send_lines(method, sending);
     const auto answer = need(sending.finish().wait());
     std::puts(
@@ -116,7 +131,8 @@ void call(const common_options& common, const call_options& options) {
 
   connection to(common);
   if (to.is_served(options.method)) (void)find_method(to.describe(options.method), "");
-  const auto interface = to.describe(options.method.substr(0, dot));
+  const auto service = options.method.substr(0, dot);
+  const auto interface = options.idl.empty() ? to.describe(service) : declared_in_file(options, service);
   const auto& method = find_method(interface, options.method.substr(dot + 1));
   if (method.sent && options.json == "-")
     throw stopped(misused,
@@ -130,7 +146,7 @@ void call(const common_options& common, const call_options& options) {
     return options.timeout > duration::zero() ? std::move(made).within(options.timeout) : std::move(made);
   };
   if (method.item || method.sent) {
-    if (options.all) throw stopped(misused, options.method + " has a stream: ask one replica, --on");
+    if (options.all) throw stopped(misused, options.method + " has a stream: ask one replica, --node");
     return call_with_streams(to.observer().reflective(), method, params.asReader(), [&](auto made) {
       return options.on.empty() ? within(std::move(made))
                                 : within(std::move(made)).on(to.require(options.on));
@@ -157,7 +173,7 @@ void add_call_verb(command_line& to) {
       to.verb("call", "Calls a method: JSON in, JSON out.",
               "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n"
               "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
-              "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --on cart-2\n"
+              "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n"
               "  troupe call shop.Cart.add @item.json\n"
               "  troupe call shop.Files.put '{\"name\": \"cat.jpg\"}' < parts.json\n"
               "\nOf a stream each item is a line: printed as it comes, and read from stdin where the method "
@@ -170,8 +186,15 @@ void add_call_verb(command_line& to) {
       ->required();
   verb->add_option("JSON", options->json,
                    "the parameters; @FILE reads them from a file, - from stdin; absent means {}");
-  auto* const on = verb->add_option("--on", options->on, "only this node may answer")->type_name("NODE");
+  auto* const on = verb->add_option("--node", options->on, "only this node may answer")->type_name("NODE");
   verb->add_flag("--all", options->all, "every replica is asked, once each")->excludes(on);
+  auto* const by_file =
+      verb->add_option("--idl", options->idl, "the schema, instead of the one that a node tells")
+          ->type_name("FILE");
+  verb->add_option("-I,--import-path", options->imports, "where its import \"/...\" is searched")
+      ->type_name("FOLDER")
+      ->allow_extra_args(false)
+      ->needs(by_file);
   add_duration(verb, "--timeout", options->timeout, "for the whole call, attempts included");
 }
 

@@ -11,6 +11,7 @@
 
 #include "../connection.hpp"
 #include "../output.hpp"
+#include "../parameters.hpp"
 
 namespace troupe::command {
 
@@ -70,18 +71,15 @@ void print_types(const std::vector<capnp::StructSchema>& named_by) {
 /// One method: its signature, the types in it, and a call to begin from.
 void describe_method(const common_options& common, const reflection::interface_view& in,
                      const std::string& name) {
-  const auto* const method = in.find(name);
-  if (method == nullptr)
-    throw stopped(nothing_there,
-                  in.service() + " has no method '" + name + "': see troupe describe " + in.service());
-  const auto example = reflection::example_json(method->params);
+  const auto& method = find_method(in, name);
+  const auto example = reflection::example_json(method.params);
   if (common.format == format::json) {
-    auto shown = method_json(*method);
+    auto shown = method_json(method);
     shown["example"] = json::parse(example);
     return print_json(shown);
   }
-  std::puts(method->signature().c_str());
-  print_types({method->params, method->results});
+  std::puts(method.signature().c_str());
+  print_types({method.params, method.results});
   std::printf("\ntroupe call %s.%s '%s'\n", in.service().c_str(), name.c_str(), example.c_str());
 }
 

@@ -70,7 +70,7 @@ class method_names {
     std::vector<std::string> names;
     if (described_)
       for (const auto& one : described_->methods()) names.push_back(one.facts.name);
-    throw stopped(nothing_there, "there is no method '" + name + "'; there are " + joined(names));
+    throw stopped(nothing_there, "there is no method '" + name + "'" + instead_of(name, names));
   }
   /// What leads a call with these parameters to a replica; nothing where they don't.
   std::optional<std::uint64_t> key_of(const std::string& method, const std::string& params) const {
@@ -296,7 +296,7 @@ void add_explain_verb(command_line& to) {
   verb->add_option("JSON", wanted->params, "parameters of a call that is not made");
   verb->add_option("--why-not", wanted->why_not, "says why this node does not get it")->type_name("NODE");
   verb->add_option("--method", wanted->method, "whose calls the scores are for")->type_name("METHOD");
-  verb->add_option("--node,--from", wanted->node, "the only node whose router is asked")->type_name("NODE");
+  verb->add_option("--node", wanted->node, "the only node whose router is asked")->type_name("NODE");
 }
 
 }  // namespace troupe::command

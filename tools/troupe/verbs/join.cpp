@@ -66,11 +66,11 @@ void add_join_verb(command_line& to) {
   const auto meeting = std::make_shared<join_options>();
   auto* verb = to.verb(
       "join", "Makes a node join the node at ADDRESS, and both become one cluster.",
-      "  troupe join 10.0.0.7:7000\n  troupe join db.example:7000 --from cart-2\n",
+      "  troupe join 10.0.0.7:7000\n  troupe join db.example:7000 --node cart-2\n",
       [&common = to.common, meeting] { join(common, meeting->address, meeting->from, meeting->limit); });
   verb->add_option("ADDRESS", meeting->address, "HOST:PORT of any node of a cluster of the same name")
       ->required();
-  verb->add_option("--from", meeting->from, "the node that joins")->type_name("NODE");
+  verb->add_option("--node", meeting->from, "the node that joins")->type_name("NODE");
   add_duration(verb, "--timeout", meeting->limit, "how long it may take (10s)");
 }
 

@@ -107,7 +107,7 @@ void add_keys_verb(command_line& to) {
                    "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
                    "else a new one; use, "
                    "retire: its ID");
-  verb->add_option("--from", wanted->from, "the node that is told first")->type_name("NODE");
+  verb->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
   verb->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
   verb->add_flag("--anyway", wanted->anyway,
                  "use, retire: also where a node does not answer, or is not so far");

@@ -152,14 +152,14 @@ void add_members_verb(command_line& to) {
   const auto wanted = std::make_shared<members_options>();
   auto* verb =
       to.verb("members", "Shows who is in the cluster, as one of its nodes sees it.",
-              "  troupe members\n  troupe members --from cart-2\n"
+              "  troupe members\n  troupe members --node cart-2\n"
               "  troupe members --watch                 and what happens, from its last 256 events on\n"
               "  troupe members --watch --for 1m -o json | jq .name\n",
               [&common = to.common, wanted] {
                 if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
                 members(common, wanted->from);
               });
-  verb->add_option("--from", wanted->from, "the node that is asked")->type_name("NODE");
+  verb->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
   auto* watching = verb->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
   add_duration(verb, "--for", wanted->how_long, "how long to watch")->needs(watching);
 }

@@ -22,7 +22,7 @@ void restart(const common_options& common, std::vector<std::string> names, const
       if (node.group == group) names.push_back(node.name);
     if (std::find(groups.begin(), groups.end(), group) == groups.end())
       throw stopped(nothing_there,
-                    "cluster " + here.name() + " has no group '" + group + "'; there are " + joined(groups));
+                    "cluster " + here.name() + " has no group '" + group + "'" + instead_of(group, groups));
   }
   if (names.empty()) throw stopped(misused, "restart wants a NODE, or --rolling GROUP");
   for (const auto& name : names) (void)take(here.find(name));
@@ -50,7 +50,7 @@ void add_restart_verb(command_line& to) {
               "  troupe restart cart-2\n"
               "  troupe restart --rolling cart       every replica, the next when one is ready\n",
               [&common = to.common, nodes, group] { restart(common, *nodes, *group); });
-  verb->add_option("NODE", *nodes, "names, as troupe ps shows them");
+  verb->add_option("NODE,--node", *nodes, "names, as troupe ps shows them");
   verb->add_option("--rolling", *group, "all replicas of this group")->type_name("GROUP");
 }
 

@@ -97,7 +97,7 @@ void add_rtt_verb(command_line& to) {
   to.verb("rtt", "Shows the round trips that the nodes have measured of each other.",
           "  troupe rtt\n  troupe rtt cart-2              each of its peers\n",
           [&common = to.common, node] { rtt(common, *node); })
-      ->add_option("NODE", *node, "only of this one");
+      ->add_option("NODE,--node", *node, "only of this one");
 }
 
 }  // namespace troupe::command

@@ -120,7 +120,7 @@ void add_stats_verb(command_line& to) {
   const auto node = std::make_shared<std::string>();
   to.verb("stats", "Shows what the services count; of one node also its links and counters.",
           "  troupe stats\n  troupe stats cart-2\n", [&common = to.common, node] { stats(common, *node); })
-      ->add_option("NODE", *node, "only this one, and all of it");
+      ->add_option("NODE,--node", *node, "only this one, and all of it");
 }
 
 }  // namespace troupe::command

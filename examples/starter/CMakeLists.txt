@@ -1,0 +1,19 @@
+cmake_minimum_required(VERSION 3.25)
+project(starter LANGUAGES CXX)
+
+find_package(troupe REQUIRED)
+
+# The interface, compiled once for all who link it.
+add_library(api INTERFACE)
+troupe_add_idl(api greeter.capnp)
+
+add_executable(greeter greeter.cpp)
+target_link_libraries(greeter PRIVATE api troupe::troupe)
+
+add_executable(greet greet.cpp)
+target_link_libraries(greet PRIVATE api troupe::troupe)
+
+enable_testing()
+add_executable(greeter_test greeter_test.cpp)
+target_link_libraries(greeter_test PRIVATE api troupe::troupe)
+add_test(NAME greeter COMMAND greeter_test)

@@ -1,0 +1,18 @@
+// A client: finds the cluster through any node, asks once, prints the answer.
+#include <cstdio>
+
+#include <troupe/troupe.hpp>
+
+#include "greeter.troupe.hpp"
+
+int main(int argc, char** argv) {
+  if (argc != 3) return std::fputs("usage: greet ADDRESS:PORT NAME\n", stderr), 2;
+  try {
+    auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
+    const auto reply = node.client<api::Greeter>().greet(argv[2]).wait();
+    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
+    std::puts(reply->getGreeting().cStr());
+  } catch (const troupe::start_error& problem) {
+    return std::fprintf(stderr, "greet: %s\n", problem.what()), 1;
+  }
+}
