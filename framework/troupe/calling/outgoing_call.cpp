@@ -20,8 +20,7 @@ void say(metadata& in, std::string key, std::string value) {
 void outgoing_call::init(const wire::method_address& to, std::string_view method_name) {
   service = to.service;
   method = method_name;
-  method_key = to.key();
-  ordinal = to.ordinal;
+  numbers = {to.key(), to.ordinal};
   envelope_.begin(to);
 }
 
@@ -65,8 +64,7 @@ call_ptr outgoing_call::again() const {
   made->envelope_.begin_as(envelope_);  // with its metadata
   made->service = service;
   made->method = method;
-  made->method_key = method_key;
-  made->ordinal = ordinal;
+  made->numbers = numbers;
   made->policy = policy;
   made->traits = traits;
   made->comes_back = comes_back;

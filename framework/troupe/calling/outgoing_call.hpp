@@ -55,8 +55,11 @@ class outgoing_call final : public actor::returned_call {
 
   std::string_view service;
   std::string_view method;
-  std::uint64_t method_key = 0;  // wire::method_address::key
-  std::uint16_t ordinal = 0;     // of the method
+  struct method_numbers {
+    std::uint64_t key = 0;  // wire::method_address::key
+    std::uint16_t ordinal = 0;
+  };
+  [[no_unique_address]] method_numbers numbers;
   bool comes_back = false;       // as wire::attempt_head has it
   std::string_view policy;       // that the interface declares; empty: none. As `service`
   rpc::method_traits traits;     // the method's, until the caller says otherwise; time runs from submission

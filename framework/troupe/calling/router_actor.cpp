@@ -135,8 +135,8 @@ void router_actor::begin_call(call_ptr call, time_point now) {
   if (!spec.trace)
     spec.trace = {.high = mix(shared_.self.node().value ^ shared_.self.epoch().value), .low = mix(++traces_)};
   routing::call_spec asked{.service = core_.intern(spec.service),
-                           .method = spec.ordinal,
-                           .method_key = spec.method_key,
+                           .method = spec.numbers.ordinal,
+                           .method_key = spec.numbers.key,
                            .traits = spec.traits,
                            .trace = spec.trace,
                            .level = spec.trace.level(actor::wall_seconds()),
@@ -432,21 +432,6 @@ void router_actor::nodes_changed(std::vector<node_change> changes) {
         on_node_change(what.view, now);
       else
         links_.learn(what, now);
-  });
-}
-
-void router_actor::inspect(std::function<void(report)> take) {
-  post([this, take = std::move(take)] {
-    const auto& counted = core_.counted();
-    report now;
-    now.counted = {{"calls", counted.calls},         {"attempts", counted.attempts},
-                   {"failovers", counted.failovers}, {"backups", counted.backups},
-                   {"hedges", counted.hedges},       {"calls_throttled", counted.throttled},
-                   {"calls_failed", counted.failed}, {"retry_budget_refusals", counted.budget_refusals},
-                   {"bounced", counted.bounced},     {"answers_by_others", counted.misattributed},
-                   {"probes", counted.probes},       {"probes_answered", counted.probes_answered}};
-    links_.tell(now.links, now.counted);
-    take(std::move(now));
   });
 }
 

@@ -42,6 +42,21 @@ class guarded_policy final : public balance::policy {
 
 }  // namespace
 
+void router_actor::inspect(std::function<void(report)> take) {
+  post([this, take = std::move(take)] {
+    const auto& counted = core_.counted();
+    report now;
+    now.counted = {{"calls", counted.calls},         {"attempts", counted.attempts},
+                   {"failovers", counted.failovers}, {"backups", counted.backups},
+                   {"hedges", counted.hedges},       {"calls_throttled", counted.throttled},
+                   {"calls_failed", counted.failed}, {"retry_budget_refusals", counted.budget_refusals},
+                   {"bounced", counted.bounced},     {"answers_by_others", counted.misattributed},
+                   {"probes", counted.probes},       {"probes_answered", counted.probes_answered}};
+    links_.tell(now.links, now.counted);
+    take(std::move(now));
+  });
+}
+
 void router_actor::explain(std::string service, std::optional<std::uint32_t> method,
                            std::uint64_t interface_id, std::optional<std::uint64_t> key,
                            std::function<void(result<service_view>)> take) {
