@@ -15,5 +15,5 @@ target_link_libraries(greet PRIVATE api troupe::troupe)
 
 enable_testing()
 add_executable(greeter_test greeter_test.cpp)
-target_link_libraries(greeter_test PRIVATE api troupe::troupe)
+target_link_libraries(greeter_test PRIVATE api troupe::testing)
 add_test(NAME greeter COMMAND greeter_test)

@@ -1,17 +1,23 @@
-// The greeter answers although one of its replicas is gone.
-#include <cstdio>
+// The greeter answers whatever befalls two of its three replicas: a hundred simulations with faults at
+// random.
+#include <iostream>
+
+#include <troupe/testing/simulate.hpp>
 
 #include "greeter_service.hpp"
 
-int main() {
-  troupe::node first({.name = "first"});
-  first.host<greeter_service>();
-  auto second = troupe::node::join(to_string(first.address()), {.name = "second"});
-  second.host<greeter_service>();
-  first.stop();
+using namespace std::chrono_literals;
 
-  const auto reply = second.client<api::Greeter>().greet("ann").wait();
-  if (!reply) return std::puts(reply.error().explain().c_str()), 1;
-  std::puts(reply->getGreeting().cStr());
-  return reply->getGreeting() == "Hello, ann!" ? 0 : 1;
+int main() {
+  const auto verdict = troupe::testing::simulate(100, [](troupe::testing::simulation& in) {
+    const auto greeter = in.host<greeter_service>(3);
+    in.disturb({.nodes = {0, 1}});
+    for (int i = 0; i < 20; ++i) {
+      in.wait(500ms);
+      const auto reply = greeter.greet("ann").within(5s).wait();
+      in.check(reply.value().getGreeting() == "Hello, ann!", "ann is greeted");
+    }
+  });
+  std::cout << verdict << '\n';
+  return verdict ? 0 : 1;
 }

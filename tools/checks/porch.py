@@ -1,7 +1,7 @@
 """The porch: what is written as a user writes it includes nothing of the framework but its public interface.
 
-- Sources of examples/ and of tests/package/outside include <troupe/troupe.hpp> and generated headers, nothing else of
-  troupe/.
+- Sources of examples/ and of tests/package/outside include <troupe/troupe.hpp>, the two headers for tests and generated
+  ones, nothing else of troupe/.
 - Each header that framework/troupe/troupe.hpp names is there.
 """
 
@@ -13,7 +13,7 @@ import source_tree
 PORCH = "framework/troupe/troupe.hpp"
 USERS = re.compile(r"^(examples|tests/package/outside)/")
 INCLUDE = re.compile(r"^\s*#\s*include\s*<(troupe/[^>]+)>")
-PUBLIC = re.compile(r"^troupe/(troupe\.hpp|\w+\.troupe\.hpp|\w+\.capnp\.h)$")
+PUBLIC = re.compile(r"^troupe/(troupe\.hpp|testing/(cluster|simulate)\.hpp|\w+\.troupe\.hpp|\w+\.capnp\.h)$")
 
 
 def main():
