@@ -44,7 +44,7 @@ interface Inventory $Troupe.service("shop.Inventory") $Troupe.timeout("300ms") $
 interface Payment $Troupe.service("shop.Payment") $Troupe.timeout("500ms")
     $Troupe.policy("consistent_hash") {
   charge @0 (user :Text $Troupe.secret, cents :UInt64, orderId :Text $Troupe.affinityKey) -> (receipt :Text);
-  # Unsafe: nobody wants to be charged twice. Who pays is in no recording.
+  # Unsafe: nobody wants to be charged twice. Who pays is in no recording of Payment.
 
   find @1 (orderId :Text $Troupe.affinityKey) -> (receipt :Text) $Troupe.safety(readOnly);
   # NOT_FOUND where this replica did not charge for the order.

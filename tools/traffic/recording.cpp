@@ -18,16 +18,31 @@
 
 namespace troupe::traffic {
 
+namespace {
+
+/// False where it is nonsense, or too long.
+bool copy_what_is_open(admin::RecordedCall::Reader from, const reflection::method_view& method,
+                       admin::RecordedCall::Builder to) {
+  constexpr std::size_t bytes_max = 16 << 20;
+  return reflection::copy_without_secrets(from.getParams(), method.params, to.getParams(), bytes_max) &&
+         reflection::copy_without_secrets(from.getResults(), method.results, to.getResults(), bytes_max);
+}
+
+}  // namespace
+
 // --- Writing -------------------------------------------------------------------------------------------
 
 result<recording_writer> recording_writer::create(const std::string& path,
                                                   const reflection::interface_view& of, std::uint32_t one_in,
                                                   const std::vector<std::string>& replicas) {
+  auto own = reflection::interface_view::load(of.service(), of.schema());
+  if (!own) return own.error();
   const int opened = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (opened < 0 && errno == EEXIST)
     return {code::already_exists, path + " is there already: remove it, or name another file"};
   recording_writer made;
   made.path_ = path;
+  made.of_ = std::move(*own);
   if (opened >= 0) made.file_.reset(::fdopen(opened, "wb"));
   if (!made.file_) return {code::unavailable, "cannot write " + path + ": " + std::strerror(errno)};
 
@@ -49,8 +64,15 @@ result<recording_writer> recording_writer::create(const std::string& path,
 void recording_writer::add(admin::RecordedCall::Reader call, std::uint16_t replica) {
   capnp::MallocMessageBuilder message;
   message.setRoot(call);
-  message.getRoot<admin::RecordedCall>().setReplica(replica);
-  write(message);
+  auto open = message.getRoot<admin::RecordedCall>();
+  open.setReplica(replica);
+  open.getParams().clear();
+  open.getResults().clear();
+  const auto* const method = of_.find(call.getInterfaceId(), call.getOrdinal());
+  if (method != nullptr && !copy_what_is_open(call, *method, open)) return;
+  capnp::MallocMessageBuilder without_holes;
+  without_holes.setRoot(open.asReader());
+  write(without_holes);
 }
 
 void recording_writer::write(capnp::MessageBuilder& message) {
@@ -95,7 +117,6 @@ void read_head(kj::InputStream& from, recording& into) {
 /// Made anew by its schema, so that whoever reads it later need not doubt it. Without a method: the schema
 /// has none such.
 recorded_call read_call(kj::InputStream& from, const recording& of) {
-  constexpr std::size_t bytes_max = 16 << 20;
   constexpr std::uint64_t nanos_max = duration(365 * 24h).count();
   capnp::InputStreamMessageReader message(from);
   const auto said = message.getRoot<admin::RecordedCall>();
@@ -104,12 +125,10 @@ recorded_call read_call(kj::InputStream& from, const recording& of) {
   capnp::MallocMessageBuilder copy;
   copy.setRoot(said);
   auto call = copy.getRoot<admin::RecordedCall>();
-  const bool is_sound =
-      said.getReplica() < of.replicas.size() &&
-      std::max({said.getArrivedNanos(), said.getAllowedNanos(), said.getWorkedNanos(),
-                said.getAwaitedNanos()}) < nanos_max &&
-      reflection::copy_without_secrets(said.getParams(), method->params, call.getParams(), bytes_max) &&
-      reflection::copy_without_secrets(said.getResults(), method->results, call.getResults(), bytes_max);
+  const bool is_sound = said.getReplica() < of.replicas.size() &&
+                        std::max({said.getArrivedNanos(), said.getAllowedNanos(), said.getWorkedNanos(),
+                                  said.getAwaitedNanos()}) < nanos_max &&
+                        copy_what_is_open(said, *method, call);
   KJ_REQUIRE(is_sound);
   return {method, duration(said.getArrivedNanos()), capnp::canonicalize(call.asReader())};
 }

@@ -22,6 +22,7 @@ class recording_writer {
   static result<recording_writer> create(const std::string& path, const reflection::interface_view& of,
                                          std::uint32_t one_in, const std::vector<std::string>& replicas);
 
+  /// Without what is secret by this schema: its replica's may be older.
   void add(admin::RecordedCall::Reader call, std::uint16_t replica);
   /// Errors: unavailable, where anything so far could not be written.
   result<void> flush();
@@ -29,6 +30,7 @@ class recording_writer {
  private:
   void write(capnp::MessageBuilder& message);
 
+  reflection::interface_view of_;
   std::string path_;
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> file_{nullptr, std::fclose};
 };

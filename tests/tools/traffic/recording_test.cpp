@@ -25,6 +25,7 @@ struct recording_fixture {
       made.setArrivedNanos(number * 1000);
       made.setInterfaceId(capnp::typeId<vault::Vault>());
       made.getParams().initAs<vault::Vault::OpenParams>().initOwner().setName(std::to_string(number));
+      made.getParams().getAs<vault::Vault::OpenParams>().setPassword("sesame");
       file->add(made, 0);
     }
     REQUIRE(file->flush());
@@ -49,6 +50,11 @@ TEST_CASE_FIXTURE(recording_fixture, "a recording is its owner's alone, and is n
   using std::filesystem::perms;
   CHECK(std::filesystem::status(path).permissions() == (perms::owner_read | perms::owner_write));
   CHECK(traffic::recording_writer::create(path, vault::view(), 1, {}).error().code == code::already_exists);
+}
+
+TEST_CASE_FIXTURE(recording_fixture, "a secret that an older replica has sent is not written") {
+  std::ifstream file(path);
+  CHECK(std::string(std::istreambuf_iterator<char>(file), {}).find("sesame") == std::string::npos);
 }
 
 TEST_CASE_FIXTURE(recording_fixture, "of one that is cut off the calls before are read") {

@@ -1,4 +1,5 @@
 // replay: recorded calls once more, and whether they are answered as they were.
+#include <algorithm>
 #include <cstdio>
 #include <map>
 #include <memory>
@@ -6,6 +7,7 @@
 #include <set>
 
 #include <troupe/reflection/json.hpp>
+#include <troupe/reflection/secrets.hpp>
 #include <troupe/wire/catching_kj.hpp>
 
 #include "../../number_between.hpp"
@@ -118,6 +120,23 @@ const reflection::method_view* counterpart(const recorded_call& of, const reflec
   return found != nullptr && !found->item && !found->sent ? found : nullptr;
 }
 
+bool has_blanks(capnp::Type type, std::vector<capnp::Type>& seen) {
+  while (type.isList()) type = type.asList().getElementType();
+  if (!type.isStruct() || std::find(seen.begin(), seen.end(), type) != seen.end()) return false;
+  seen.push_back(type);
+  for (const auto each : type.asStruct().getFields())
+    if (!reflection::may_be_shown(each) || has_blanks(each.getType(), seen)) return true;
+  return false;
+}
+
+/// Without its secrets an idempotent call is another one: it would set a password to nothing.
+bool may_be_replayed(const reflection::method_view& method) {
+  std::vector<capnp::Type> seen;
+  const auto safety = method.facts.traits.safety;
+  return safety != rpc::safety::unsafe &&
+         (safety != rpc::safety::idempotent || !has_blanks(method.params, seen));
+}
+
 /// Before any call is made: a part of a recording is another load, so none is left out unasked.
 void check_replay(const traffic::recording& all, const reflection::interface_view& target,
                   const replay_options& wanted) {
@@ -127,8 +146,7 @@ void check_replay(const traffic::recording& all, const reflection::interface_vie
     const auto* const is = counterpart(each, target);
     if (is == nullptr)
       gone.insert(was.name);
-    else if (!wanted.unsafe &&
-             (was.traits.safety == rpc::safety::unsafe || is->facts.traits.safety == rpc::safety::unsafe))
+    else if (!wanted.unsafe && !(may_be_replayed(*each.method) && may_be_replayed(*is)))
       unsafe.insert(was.name);
     else
       others.insert(was.name);
