@@ -69,7 +69,7 @@ TEST_CASE("a way is delayed, or cut, in one direction") {
     in.heal();
     in.cut(1, 0);
     executed = 0;
-    CHECK(!assess(in, 0, 1, 500ms));
+    CHECK(!assess(in, 0, 1, 2s));
     CHECK(in.eventually([&] { return executed > 0; }));
   });
 }

@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/node/keys.hpp>
 #include <troupe/transport/socket.hpp>
 
 #include "local_cluster/free_ports.hpp"
@@ -27,19 +27,6 @@ namespace fs = std::filesystem;
 using json = nlohmann::ordered_json;
 
 constexpr duration ready_limit = std::chrono::seconds(30);
-
-/// The .troupe of the current folder, or of the nearest above it. Not another user's there, as in /tmp: a
-/// state names programs that would be run.
-fs::path nearest_state() {
-  const auto current = fs::current_path();
-  for (auto folder = current;; folder = folder.parent_path()) {
-    struct stat about {};
-    if (::lstat((folder / ".troupe").c_str(), &about) == 0 &&
-        (folder == current || about.st_uid == ::geteuid()))
-      return folder / ".troupe";
-    if (!folder.has_relative_path()) return current / ".troupe";
-  }
-}
 
 std::vector<std::string> clusters_here() {
   std::vector<std::string> names;

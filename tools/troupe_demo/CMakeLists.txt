@@ -6,3 +6,4 @@ troupe_add_idl(troupe-demo
   "${PROJECT_SOURCE_DIR}/examples/feed/feed.capnp" "${PROJECT_SOURCE_DIR}/examples/search/search.capnp")
 target_compile_definitions(troupe-demo PRIVATE TROUPE_SEARCH_EXAMPLE="${PROJECT_SOURCE_DIR}/examples/search")
 add_dependencies(demo troupe-demo feed_ticker search_shard search_front)
+add_dependencies(demo troupe_testing)  # so that `troupe dev` works afterwards

@@ -2,6 +2,9 @@
 #include <optional>
 #include <string>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <troupe/actor/clock.hpp>
 #include <troupe/base/endpoint.hpp>
 #include <troupe/crypto/private_file.hpp>
@@ -31,7 +34,7 @@ local_secrets find_local_secrets(const std::vector<std::string>& joined) {
   std::error_code ignored;
   for (const auto& seed : joined)
     if (const auto port = local_port(seed))
-      for (const auto& cluster : fs::directory_iterator(".troupe", ignored))
+      for (const auto& cluster : fs::directory_iterator(nearest_state(), ignored))
         if (auto file = keyring_by_port(cluster.path(), *port);
             fs::exists(file, ignored) && crypto::is_own(cluster.path().string())) {
           auto shown = operator_certificate(cluster.path());
@@ -56,6 +59,18 @@ result<crypto::ring> make_ring(const node_options& options) {
 }
 
 }  // namespace
+
+fs::path nearest_state() {
+  std::error_code gone;
+  const auto current = fs::current_path(gone);
+  for (auto folder = current;; folder = folder.parent_path()) {
+    struct stat about {};
+    if (::lstat((folder / ".troupe").c_str(), &about) == 0 &&
+        (folder == current || about.st_uid == ::geteuid()))
+      return folder / ".troupe";
+    if (!folder.has_relative_path()) return current / ".troupe";
+  }
+}
 
 fs::path keyring_by_port(const fs::path& folder, std::uint16_t port) {
   return folder / "ports" / std::to_string(port);

@@ -32,6 +32,9 @@ result<std::optional<crypto::credentials>> load_certificate(node_options& option
 /// Errors: failed_precondition for a node that others could reach, and that has nothing to know them by.
 result<void> may_listen(const node_options& options, const crypto::ring& keys);
 
+/// The .troupe of the current folder, or of the nearest above it. Not another user's there, as in /tmp: a
+/// state names programs that would be run.
+std::filesystem::path nearest_state();
 /// Where a program of the same user finds the keyring of a node that listens on a port of this machine.
 /// `folder`: the cluster's, .troupe/NAME.
 std::filesystem::path keyring_by_port(const std::filesystem::path& folder, std::uint16_t port);

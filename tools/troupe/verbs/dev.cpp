@@ -35,7 +35,9 @@ constexpr const char* build_by_cmake = R"sh(set -e
 if [ ! -e build/cmake_install.cmake ]; then
   troupe=${0%/*/*}
   if [ -e "$troupe/cmake_install.cmake" ]; then
-    cmake --install "$troupe" --prefix "$PWD/build/troupe" >/dev/null
+    for part in runtime development; do
+      cmake --install "$troupe" --component $part --prefix "$PWD/build/troupe" >/dev/null
+    done
     troupe=$PWD/build/troupe
   fi
   command -v ninja >/dev/null && export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"
