@@ -11,7 +11,7 @@ troupe_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 troupe_build=$troupe_root/build/release
 
 packages=(
-  cmake ninja-build g++ pkg-config ccache python3 git
+  cmake ninja-build g++ pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
   prometheus-cpp-dev libsqlite3-dev libpq-dev libsystemd-dev

@@ -8,7 +8,7 @@ set -uo pipefail
 
 # Ports are the documents' own, so everything runs on a loopback of its own.
 if [ -z "${TROUPE_OWN_NETWORK:-}" ]; then
-  unshare --net --map-root-user true 2>/dev/null || { echo "network namespaces are not allowed here"; exit 0; }
+  unshare --net --map-root-user true 2>/dev/null || { echo "network namespaces are not allowed here"; exit 77; }
   TROUPE_OWN_NETWORK=1 exec unshare --net --map-root-user -- "$0" "$@"
 fi
 ip link set lo up

@@ -99,7 +99,7 @@ def arguments(description, files=True):
         parser.add_argument("--changed", nargs="?", const="HEAD", metavar="REF",
                             help="only what differs from a git reference (HEAD)")
         parser.add_argument("--share", type=share, default=None, metavar="K/N",
-                            help="with --changed: besides, of the rest every Nth file from the Kth on, counted from 0")
+                            help="with --changed: besides, the Kth of N parts of all files, counted from 0")
         parser.add_argument("files", nargs="*", metavar="FILE", help="only these")
     return parser
 
@@ -124,7 +124,8 @@ def chosen(tree, options, among):
         wanted = set(tree.changed_since(options.changed))
         if options.share:
             first, every = options.share
-            wanted.update([path for path in among if path not in wanted][first::every])
+            # Neighbours, which can be looked at together.
+            wanted.update(among[len(among) * first // every:len(among) * (first + 1) // every])
     else:
         return among
     return [path for path in among if path in wanted]
