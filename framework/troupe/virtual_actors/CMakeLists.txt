@@ -22,5 +22,5 @@ troupe_add_room(virtual_actors
     records.cpp
     steward.cpp
   LINKS troupe::service troupe::storage troupe::ownership troupe::actor troupe::wire troupe::base troupe::idl
-    CapnProto::capnp
+    troupe::serving CapnProto::capnp
   PRIVATE_LINKS $<BUILD_INTERFACE:tsl::robin_map>)
