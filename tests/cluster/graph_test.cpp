@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/actor/blocking.hpp>
+
 #include "desk.hpp"
 #include "gateway/http.hpp"
 
@@ -48,5 +50,10 @@ TEST_CASE("a fault of the ways between two services is met by their calls, until
   at.succeeds("call shop.Catalog.quote --timeout 10s {}");
   for (const std::string node : {"office-1", "office-2"}) at.succeeds("fault " + node);
   at.succeeds(reserve + " --timeout 10s");
+
+  at.succeeds("fault office-1 --drop 100");
+  REQUIRE(troupe::actor::poll_until([&] { return has(at.troupe("members --node cart-1").out, "dead"); },
+                                    std::chrono::minutes(1), std::chrono::milliseconds(200)));
+  at.succeeds("fault office-1");
   CHECK(has(at.troupe("fault office-1 --drop 20 --from nobody").err, "no other member called nobody"));
 }

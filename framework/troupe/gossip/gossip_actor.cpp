@@ -29,6 +29,10 @@ void complain(const std::string& problem, std::string& last, role as, spdlog::lo
     log.log(as == role::observer ? spdlog::level::info : spdlog::level::warn, problem);
 }
 
+time_point silent_from(const actor::environment& shared, time_point heard) {
+  return heard + shared.keep_alive.interval + shared.keep_alive.patience;
+}
+
 }  // namespace
 
 gossip_actor::gossip_actor(caf::actor_config& config, caf::execution_unit* where,
@@ -199,6 +203,9 @@ result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
   if (!session.observes) return core_.receive_sync(session, what, now, actions_);
   std::vector<membership::member> changed;
   auto answer = entrance_.seen.receive(session, what, now, changed);
+  for (const auto& [id, who] : entrance_.seen.members())
+    if (who.address == session.with() && who.state == membership::state::alive)
+      entrance_.seen.heard_from(who.self, silent_from(shared_, now));
   if (!changed.empty() && options_.role == role::observer) others_.members_changed(std::move(changed));
   return answer;
 }
@@ -342,9 +349,8 @@ void gossip_actor::set_mode(membership::mode mode) {
 void gossip_actor::heard_from(std::vector<identity> peers) {
   post([this, peers = std::move(peers)] {
     const auto now = actor::now();
-    const auto silent_from = now + shared_.keep_alive.interval + shared_.keep_alive.patience;
     for (const auto& peer : peers)
-      observes() ? entrance_.seen.heard_from(peer, silent_from) : core_.heard_from(peer, now);
+      observes() ? entrance_.seen.heard_from(peer, silent_from(shared_, now)) : core_.heard_from(peer, now);
   });
 }
 

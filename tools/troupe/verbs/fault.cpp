@@ -21,8 +21,15 @@ struct fault_options {
   int drop_percent = 0;
 };
 
+/// The others may hold it for dead, by the very fault that is to end.
+common_options straight_to(const std::string& node, common_options common) {
+  for (const auto& each : connection(common).members())
+    if (each.name == node) common.address = to_string(each.address);
+  return common;
+}
+
 void fault_links(const common_options& common, const fault_options& wanted) {
-  connection to(common);
+  connection to(straight_to(wanted.node, common));
   const auto told = need(
       to.admin()
           .faultLinks(wanted.from, to_micros(wanted.delay), static_cast<std::uint8_t>(wanted.drop_percent))
