@@ -45,7 +45,8 @@ class teller final : public bank::TellerService {
     for (const auto name : params.getAccounts()) {
       const auto told = co_await accounts_.statement(ctx, name);
       for (const auto each : told.value().getState().getTellers())
-        if (each.getTeller().cStr() == name_) results.setSum(results.getSum() + each.getSum());
+        if (each.getTeller() == capnp::Text::Reader(name_.c_str(), name_.size()))
+          results.setSum(results.getSum() + each.getSum());
     }
   }
 

@@ -30,10 +30,12 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # The schema of a service that this node serves: its interface and everything the interface names.
   # NOT_FOUND when this node does not serve it.
 
-  explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64, interfaceId :UInt64 = 0)
+  explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64, interfaceId :UInt64 = 0,
+              declared :Text = "")
       -> (explanation :Explanation) $Troupe.safety(readOnly);
   # How this node's router sees the replicas of a service, for calls of one method (its ordinal); `keyed`: with that hash
   # of their affinity key. With the id of the interface that declares the method, replicas that lack it are shown so.
+  # A node that has not called it yet tells what it would do, by the policy that the interface has `declared`.
 
   links @5 () -> (links :List(LinkInfo), counters :List(Counter)) $Troupe.safety(readOnly);
   # This node's connections, and everything that it counts.
@@ -55,8 +57,10 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # A recent call that this node made, by its name. NOT_FOUND where another node made it, or where it was not
   # kept: see RecentCall.
 
-  calls @10 (service :Text, most :UInt32 = 20) -> (calls :List(RecentCall)) $Troupe.safety(readOnly);
+  calls @10 (service :Text, most :UInt32 = 20, taps :Bool = false, method :Text = "", slowerMicros :UInt32 = 0)
+      -> (calls :List(RecentCall)) $Troupe.safety(readOnly);
   # What this node remembers of its calls, newest first; of all services when `service` is empty.
+  # `taps`: for the next two seconds it remembers all calls of that method (empty: any) that take so long.
 
   events @11 (after :UInt64) -> (events :List(MemberEvent), last :UInt64) $Troupe.safety(readOnly);
   # What happened to the members after the event of that number, as this node has seen it, oldest first. A node
@@ -273,6 +277,8 @@ struct Candidate {
   # "healthy", or why it is chosen less: "ejected for 3 s: 5 failures in a row".
   next @7 :Float64;
   # How likely it gets the next call, 0 to 1.
+  weight @8 :UInt32;
+  # As it is hosted.
 }
 
 struct Term {
@@ -385,6 +391,8 @@ struct ActorTotals {
   # Actors that have left for another replica.
   redirected @9 :UInt64;
   # Calls for keys that this node did not answer for.
+  trouble @10 :Text;
+  # Why it may not answer for its own now; empty: all is well.
 }
 
 struct LiveActor {
@@ -412,4 +420,6 @@ struct Whereabouts {
   busyMicros @9 :UInt64;
   waiting @10 :UInt32;
   # Where it is live: for how long a turn has been under way, and how many wait for theirs.
+  trouble @11 :Text;
+  # As ActorTotals has it.
 }

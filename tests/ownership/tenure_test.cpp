@@ -156,6 +156,21 @@ TEST_CASE("a cluster may shrink one by one") {
   CHECK(it.served({1}) == 64);
 }
 
+TEST_CASE("a program that crashes again and again, under a new name each time, outvotes nobody") {
+  tenure_fixture it(3);
+  for (std::uint64_t crashing = 4; crashing < 20; ++crashing) {
+    it.join().is_frozen = true;
+    it.pass(2s);
+    it.think({1, 2, 3}, {crashing}, presence::dead);
+    it.pass(2s);
+    CHECK(it.served({1, 2, 3}) == 64);
+  }
+  it.split({1}, {2, 3});
+  it.pass(5s);
+  CHECK(it.served({1}) == 0);
+  CHECK(it.served({2, 3}) == 64);
+}
+
 TEST_CASE("of two equal sides the first keeps everything, until they meet again") {
   tenure_fixture it(4);
   it.split({1, 2}, {3, 4});

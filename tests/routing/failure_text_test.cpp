@@ -99,7 +99,8 @@ TEST_CASE("a deadline says whether there was an attempt") {
   it.failed_on(1);
   CHECK(contains(out_of_time(it.view()).text, "No answer from test.Echo came in time"));
   it.call.failovers = 2;
-  CHECK(contains(still_refused(it.view()).text, "nobody else took the call within 250 ms (3 attempts)"));
+  CHECK(
+      contains(still_refused(it.view()).text, "nobody else took the call within 250 ms (3 refusals in all)"));
   CHECK(contains(still_refused(it.view()).text, "It was not executed."));
 }
 

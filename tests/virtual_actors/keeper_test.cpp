@@ -128,6 +128,7 @@ TEST_CASE("the log tells of a turn that hangs, of a minority, and of another clu
   it.pass(30s);
   CHECK(it.complaints.size() == 2);
   CHECK(it.complaints.back().find("reaches 1 of the 3") != std::string::npos);
+  CHECK(it.machines[0].counted.trouble.starts_with("it reaches 1 of the 3"));
   it.cluster = "another";
   it.restart();
   CHECK(it.complaints.back().starts_with("its store is in use by the cluster one"));
@@ -167,6 +168,19 @@ TEST_CASE("without its store an owner goes on reading, but with leases it is not
     CHECK(it.run([](auto&) { return nothing(); }, 1, it.machines.data()) ==
           (promised == consistency::lease ? "not sure to own the key: the store is out of reach" : ""));
   }
+}
+
+TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {
+  keeper_fixture it({.consistency = consistency::lease}, 3);
+  it.pass(10s);
+  auto& dying = it.machines[&it.owner() == &it.machines[0] ? 1 : 0];
+  it.kill(dying);
+  for (auto& each : it.machines) {
+    each.saves_hang_until = it.now + 10s;
+    world_fixture::tell(each, dying, ownership::presence::dead);
+  }
+  for (int i = 0; i < 12; ++i, it.pass(1s)) CHECK(it.value() == 0);
+  for (std::uint32_t key = 0; key < world_fixture::shards; ++key) CHECK(it.owners_of(key).size() == 1);
 }
 
 TEST_CASE("an actor that fails to activate, or asks for it, is made anew, and no other is") {
@@ -239,6 +253,18 @@ TEST_CASE("where there are too many, or they take too much, the idlest leave") {
     CHECK((it.owner().counted.live >= 15 && it.owner().counted.live <= 25));
     CHECK(it.times("-1") == 0);
   }
+}
+
+TEST_CASE("among thousands, too, one that is called stays when there are too many") {
+  keeper_fixture it({.live_max = 5000});
+  for (std::uint32_t key = 2; key < 12'000; ++key) {
+    it.call(
+        it.owner(key), key, [](auto&) { return nothing(); }, [](const auto&) {});
+    if (key % 100 == 2) it.value(1), it.pass(10ms);
+  }
+  it.pass(1s);
+  CHECK(it.times("+1") == 1);
+  CHECK(it.machines[0].counted.live == 5000);
 }
 
 TEST_CASE("an owner that drains finishes the turn, lets the actor save, and sends those who wait on") {

@@ -46,7 +46,9 @@ class world_fixture::far_store final : public storage::store {
     const auto back = scaled(from_.store_delay, in_.random.unit());
     if (is_lost) in_.after(20ms, [done] { done(error{code::unavailable, "the store is out of reach"}); });
     if (is_lost && in_.random.below(2) == 0) return;  // else it is done all the same, perhaps much later
-    in_.after(there, [=, &in = in_] {
+    const auto hangs =
+        std::is_same_v<Answer, storage::saved> ? std::max(from_.saves_hang_until, in_.now) - in_.now : 0s;
+    in_.after(there + hangs, [=, &in = in_] {
       const auto answer = ask_actor<result<Answer>>([&](auto told) { (*in.store.*verb)(what, told); });
       if constexpr (std::is_same_v<Answer, storage::saved>)
         if (in.committed && answer.value() == storage::saved::yes) in.committed(what);

@@ -32,6 +32,7 @@ class world_fixture {
     time_point frozen_until{};
     duration store_delay = 1ms;  // each way, at most
     double store_loss = 0;
+    time_point saves_hang_until{};
   };
   /// Or what was thrown.
   using outcome = std::variant<virtual_actors::turn_outcome, std::string>;

@@ -68,6 +68,7 @@ void admin_service::write_totals(admin::ServiceInfo::Builder of) const {
   to.setReminders(from.reminders);
   to.setHandedOver(from.handed_over);
   to.setRedirected(from.redirected);
+  to.setTrouble(from.trouble);
 }
 
 task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) {
@@ -88,6 +89,7 @@ task<> admin_service::where(context&, WhereParams::Reader params, WhereResults::
   };
   auto to = results.initActor();
   to.setShard(found.shard);
+  to.setTrouble(of_.actors.find(wire::view_of(params.getService()))->counted().trouble);
   to.setOwner(found.owner);
   to.setFormer(found.former);
   to.setSinceMicros(age_of(found.since));

@@ -2,7 +2,8 @@
 //
 // A member that has left is forgotten at once. The dead are forgotten when no member has been lost for a
 // while, and not by a minority: so a cluster may shrink one by one, and what is cut off never comes to take
-// itself for the whole. (Akka's "keep majority".)
+// itself for the whole. (Akka's "keep majority".) A newcomer takes the place of one that is missed: else a
+// program that crashes again and again, under a new name each time, would come to outvote the living.
 #pragma once
 
 #include <cstddef>

@@ -13,6 +13,7 @@
 // longer, from when it has read of that. No two clocks are compared.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -50,7 +51,7 @@ class tenure {
   /// REQUIRES: it has as many shards as this, and is not older than the last one.
   std::vector<shard> learn(directory stored, time_point asked, time_point now);
   /// The same, of the one that it has.
-  void confirm(time_point asked) { lease_ends_ = asked + settings_.lease; }
+  void confirm(time_point asked) { lease_ends_ = std::max(lease_ends_, asked + settings_.lease); }
   /// It hands over all that it has, and takes nothing any more.
   void leave();
 

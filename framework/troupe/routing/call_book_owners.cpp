@@ -52,9 +52,12 @@ void call_book::follow_owner(call_state& call, std::size_t attempt, node_id owne
   const attempt_record last = call.records[attempt];
   if (call.excused <= moves_at_once && owner != last.node) return start(call, now, out);
   wait_to_repeat(call, last, payment::free, now);
+  // Ever more seldom, or those that wait for an owner would keep its successor from working.
+  call.wake = std::max(call.wake, now + std::min<duration>((now - call.began) / 10, 500ms));
   // An attempt that is under way at the deadline would leave its caller not knowing that it was not executed.
   const duration needed = std::max(2 * (last.ended - last.started), (call.spec.deadline - call.began) / 20);
-  if (call.wake + needed > call.spec.deadline) call.wake = never, arm(call);
+  if (call.wake + needed > call.spec.deadline) call.wake = never;
+  arm(call);
 }
 
 }  // namespace troupe::routing

@@ -132,8 +132,8 @@ error still_refused(const failure_view& view) {
   return {code::unavailable,
           what_came_last(view, view.call.records.back()) + ", and nobody else took the call within " +
               time_since_begun(view) + " (" +
-              many(std::max<unsigned>(view.call.failovers + 1, view.call.excused), "attempt") +
-              "). It was not executed. " + known_replicas(view)};
+              many(std::max<unsigned>(view.call.failovers + 1, view.call.excused), "refusal") +
+              " in all). It was not executed. " + known_replicas(view)};
 }
 
 error cancelled(const failure_view& view) {

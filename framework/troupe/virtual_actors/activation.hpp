@@ -70,6 +70,7 @@ class activation final : public actor_home {
     wait_list waiting;
     std::list<activation*>::iterator by_use;
     time_point used{};
+    time_point moved{};  // `used`, when it got its place in `by_use`
     time_point turn_began{};
     time_point alarm = never;
     std::uint64_t calls = 0;

@@ -73,25 +73,22 @@ activation_ptr activation_table::add(const actor_key& key, ownership::shard in, 
                                      time_point now) {
   auto made = std::make_shared<activation>(in_, counted_, key, in, during);
   shards_[in].insert(made);
-  order_by_use();
   made->notes.by_use = by_use_.insert(by_use_.end(), made.get());
-  made->notes.used = now;
+  made->notes.used = made->notes.moved = now;
   ++counted_.live;
   return made;
 }
 
 void activation_table::note_call(activation& of, time_point now) {
-  constexpr std::size_t moved_together = 64;
   ++of.notes.calls;
   of.notes.used = now;
-  called_.push_back(of.notes.by_use);
-  if (called_.size() == moved_together) order_by_use();
+  // To move it is to wait for its neighbours' memory: among many that is done once in a while.
+  if (fits_cache() || now - of.notes.moved >= in_.options.idle / 8) move_back(of);
 }
 
-void activation_table::order_by_use() {
-  for (const auto each : called_) __builtin_prefetch(&*each);
-  for (const auto each : called_) by_use_.splice(by_use_.end(), by_use_, each);
-  called_.clear();
+void activation_table::move_back(activation& of) {
+  of.notes.moved = of.notes.used;
+  by_use_.splice(by_use_.end(), by_use_, of.notes.by_use);
 }
 
 void activation_table::update(activation& which, time_point alarm) {
@@ -105,7 +102,6 @@ void activation_table::update(activation& which, time_point alarm) {
 
 void activation_table::unlist(activation& which) {
   if (!std::exchange(which.notes.is_listed, false)) return;
-  order_by_use();
   by_use_.erase(which.notes.by_use);
   set_alarm(which, never);
   --counted_.live;
@@ -119,11 +115,15 @@ void activation_table::remove(const activation_ptr& which) {
 }
 
 activation_ptr activation_table::next_to_leave(time_point now) {
-  order_by_use();
   const bool is_full = counted_.live > in_.options.live_max || counted_.bytes > in_.options.bytes_max;
-  for (const auto* const each : by_use_) {
-    if (!is_full && now - each->notes.used < in_.options.idle) break;
-    if (!each->notes.is_busy) return find(each->shard(), each->key().text);
+  int chances = 64;  // for those that were called since they got their places
+  for (auto place = by_use_.begin(); place != by_use_.end();) {
+    auto& each = **place++;
+    if (!is_full && now - each.notes.used < in_.options.idle) break;
+    if (is_full && each.notes.used > each.notes.moved && chances-- > 0)
+      move_back(each);
+    else if (!each.notes.is_busy)
+      return find(each.shard(), each.key().text);
   }
   return nullptr;
 }

@@ -69,14 +69,13 @@ class activation_table {
 
   struct by_key;
 
-  void order_by_use();
+  void move_back(activation& of);
   void set_alarm(activation& of, time_point at);
 
   const setting& in_;
   totals& counted_;
   std::vector<by_key> shards_;
-  std::list<activation*> by_use_;                         // the idlest first
-  std::vector<std::list<activation*>::iterator> called_;  // and not yet moved to its end
+  std::list<activation*> by_use_;  // the idlest first, to within an eighth of `idle`
   std::set<std::pair<time_point, activation*>, earlier> alarms_;
 };
 

@@ -5,6 +5,8 @@
 
 namespace troupe::virtual_actors {
 
+constexpr const char* unwanted = "nobody waits for it any more";
+
 keeper::keeper(setting in, std::function<void(const totals&)> counted)
     : in_(std::move(in)),
       tell_(std::move(counted)),
@@ -35,6 +37,7 @@ task<turn_outcome> keeper::take(const turn& what, time_point now) {
   try {
     if (!is_sound) {
       auto elsewhere = co_await activate(*actor);
+      if (!elsewhere && what.is_wanted && !what.is_wanted(in_.now())) elsewhere = {in_.self, unwanted};
       if (elsewhere) {
         release(actor);
         co_return std::move(*elsewhere);
@@ -73,8 +76,7 @@ task<turn_outcome> keeper::take(const turn& what, time_point now) {
 
 task<std::variant<activation_ptr, redirection>> keeper::enter(const turn& what, time_point now) {
   for (;; now = in_.now()) {
-    if (what.is_wanted && !what.is_wanted(now))
-      co_return redirection{in_.self, "nobody waits for it any more"};
+    if (what.is_wanted && !what.is_wanted(now)) co_return redirection{in_.self, unwanted};
     if (!steward_.serves(what.shard, now)) {
       auto elsewhere = co_await steward_.admit(what.shard);
       if (!elsewhere) continue;

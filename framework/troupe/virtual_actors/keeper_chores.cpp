@@ -50,6 +50,7 @@ void keeper::tick() {
     searching_ = find_reminders();
     searching_.start();
   }
+  counted_.trouble = steward_.trouble(now);
   if (tell_) tell_(counted_);
   if (left_ && steward_.has_left()) std::exchange(left_, nullptr)();
   const bool is_busy = is_moving || left_ || !has_room() || table_.next_to_leave(now) != nullptr;

@@ -46,6 +46,7 @@ struct setting {
 struct totals {
   // Now:
   std::uint64_t live = 0, bytes = 0, shards = 0;
+  std::string trouble;  // as steward::trouble
   // Since its start:
   std::uint64_t activations = 0, saves = 0, stale_saves = 0, failed_saves = 0, reminders = 0;
   std::uint64_t handed_over = 0;  // actors

@@ -46,10 +46,11 @@ void steward::consult() {
 
 task<> steward::keep_consulting() {
   while (std::exchange(consults_again_, false)) {
-    auto done = co_await read();
-    if (done) done = co_await write();
-    problem_ = done ? "" : done.error().text;
+    const auto done = co_await read();
+    problem_ = done ? unwritten_ : done.error().text;
     if (!done) in_.complain(problem_);
+    // Reads renew the lease, and go on while a write hangs.
+    if (done && writing_.done()) (writing_ = write()).start();
     waiting_.wake_all();
   }
 }
@@ -60,9 +61,11 @@ storage::row steward::directory_row() const {
 
 task<result<void>> steward::read() {
   const auto asked = in_.now();
+  const auto known = version_;
   result<storage::row> found = directory_row();
   if (in_.options.consistency != consistency::none) found = co_await in_.load(*found);
   if (!found) co_return found.error();
+  if (known != version_) co_return result<void>();  // a write has overtaken it, and has it read again
   if (found->version != version_) {
     auto stored = found->version != 0
                       ? read_directory(found->bytes, in_.shards)
@@ -82,29 +85,24 @@ task<result<void>> steward::read() {
   co_return result<void>();
 }
 
-task<result<void>> steward::write() {
+task<> steward::write() {
   const auto asked = in_.now();
   auto wanted = tenure_.proposal(asked, in_.wall());
-  if (!wanted) co_return result<void>();
+  if (!wanted) co_return unwritten_.clear();
   wanted->cluster = in_.cluster;
-  consults_again_ = true;  // one change may call for the next
   if (in_.options.consistency != consistency::none) {
     auto next = directory_row();
-    ++next.version;
+    const auto based_on = next.version++;
     next.bytes = bytes_of(*wanted);
-    is_writing_ = true;
     const auto outcome = co_await in_.save(next);
-    is_writing_ = false;
-    if (!outcome) {
-      consults_again_ = false;
-      co_return outcome.error();
-    }
-    if (*outcome == storage::saved::stale) co_return result<void>();
+    problem_ = unwritten_ = outcome ? "" : outcome.error().text;
+    if (!outcome) co_return in_.complain(problem_);
+    if (*outcome == storage::saved::stale || version_ != based_on) co_return consult();
     ++version_;
   }
-  known_as_of_ = asked;
   changed_(tenure_.learn(std::move(*wanted), asked, in_.now()));
-  co_return result<void>();
+  waiting_.wake_all();
+  consult();  // one change may call for the next
 }
 
 // --- Calls ---------------------------------------------------------------------------------------------
@@ -117,9 +115,9 @@ task<std::optional<redirection>> steward::admit(ownership::shard which) {
     if (now - came >= patience || !problem_.empty()) co_return redirect(which, now);
     if (tenure_.standing_of(which, now) != standing::waiting) {
       // Its caller may know better: the former holder has just sent it here.
-      if (known_as_of_ >= came || in_.options.consistency == consistency::none)
+      if ((known_as_of_ >= came && writing_.done()) || in_.options.consistency == consistency::none)
         co_return redirect(which, now);
-      consult();
+      if (known_as_of_ < came) consult();
     }
     co_await news();
   }

@@ -36,7 +36,9 @@ class steward {
   /// The same at the next tick, for all that has changed by then.
   void consult_soon() { consults_again_ = true; }
   /// And is not about to have enrolled.
-  bool has_left() const { return tenure_.has_left() && !is_writing_; }
+  bool has_left() const { return tenure_.has_left() && writing_.done(); }
+  /// Why keys may not be served, as the end of a sentence; empty: all is well.
+  std::string trouble(time_point now) const { return problem_.empty() ? tenure_.trouble(now) : problem_; }
   /// Until the next tick, or the next word of the store.
   auto news() { return waiting_.wait(); }
   /// Ends without a redirection when the shard is served, and with one after about 100 ms.
@@ -48,7 +50,7 @@ class steward {
   task<> watch_members();
   task<> keep_consulting();
   task<result<void>> read();
-  task<result<void>> write();
+  task<> write();
   storage::row directory_row() const;
   void tell_trouble(time_point now);
 
@@ -60,10 +62,10 @@ class steward {
   time_point next_look_{};
   time_point next_complaint_ = never;
   bool consults_again_ = false;
-  bool is_writing_ = false;
-  std::string problem_;  // of the store, the last time
+  std::string problem_;    // of the store, the last time
+  std::string unwritten_;  // why the last write has failed
   wait_list waiting_;
-  task<> watching_, consulting_;
+  task<> watching_, consulting_, writing_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -100,6 +100,9 @@ void show_actors(const common_options& common, const actors_options& wanted) {
                                  {"SAVES", "saves"},
                                  {"STALE", "staleSaves"},
                                  {"FAILED", "failedSaves"}});
+  for (const auto& each : all.at("nodes"))
+    if (const auto why = each.value("trouble", ""); !why.empty())
+      print_line(each.value("node", "") + " may not serve its keys: " + why);
   if (all.at("busiest").empty()) return;
   print_line("");
   print_fields(all.at("busiest"), {{"BUSIEST", "key"}, {"NODE", "node"}, {"CALLS", "calls"}});

@@ -35,6 +35,8 @@ void find_owner(const common_options& common, const one_actor& wanted) {
              it.getVersion() > 0 ? duration_text(it.getSavedAgoMicros()) + " ago" : "never",
              std::to_string(it.getReminders())});
   shown.print();
+  if (is_owners_word && it.getTrouble().size() > 0)
+    print_line("its owner may not serve it: " + wire::text_of(it.getTrouble()));
   if (it.getBusyMicros() > 0)
     print_line("its turn began " + duration_text(it.getBusyMicros()) +
                " ago; waiting: " + std::to_string(it.getWaiting()));
