@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <sstream>
 #include <string>
 #include <thread>
 
@@ -91,4 +92,21 @@ TEST_CASE("a killed and a frozen replica fail no idempotent call over HTTP, nor 
     CHECK(each->all > 200);
     CHECK(each->failures == "");
   }
+}
+
+TEST_CASE("explain foretells the replica of the very first call, in 100 columns") {
+  const desk at;
+  const auto url = at.succeeds("up " + at.shop() + " -o json").read().at("http").get<std::string>();
+  const std::string explain = R"(explain shop.Cart.get '{"user": "ann"}' --why-not cart-1)";
+  const auto foretold = at.succeeds(explain + " -o json").read().at("views").at(0);
+  const auto before = at.succeeds(explain).out;
+  const auto said =
+      http::post(troupe::parse_endpoint(url.substr(7)).value(), "/shop.Cart/get", R"({"user": "ann"})");
+  for (const auto& each : foretold.at("candidates")) {
+    CHECK(each.at("state") == "healthy");
+    CHECK(has(said.body, each.at("node").get<std::string>()) == (each.at("next").get<double>() == 1));
+  }
+  at.succeeds("policy shop.Cart dynamic_score");
+  std::istringstream lines(before + at.succeeds(explain).out);
+  for (std::string line; std::getline(lines, line);) CHECK_MESSAGE(line.size() <= 100, line);
 }

@@ -52,3 +52,21 @@ TEST_CASE("the reason why a replica was chosen names the policy and how many the
   scored.answer(scored.last<transmit>().attempt, code::not_found);
   CHECK(kept(scored, pinned).why_chosen(0) == "the call was pinned to it");
 }
+
+TEST_CASE("all calls that somebody taps are kept, for a while, and no others") {
+  recent_calls all;
+  const time_point now{100s};
+  all.open({"a.B", "get", 20ms}, now);
+  CHECK(all.is_tapped("a.B", "get", 20ms, now + 1s));
+  CHECK(!all.is_tapped("a.B", "get", 19ms, now));
+  CHECK(!all.is_tapped("a.B", "put", 1s, now));
+  CHECK(!all.is_tapped("a.B", "get", 1s, now + 2s));
+  router_fixture it;
+  it.connected(1);
+  it.core.open({}, it.now);
+  for (int i = 0; i < 10; ++i) {
+    const auto call = it.call();
+    it.answer(it.last<transmit>().attempt, code::ok);
+    CHECK(it.core.recent().find(call) != nullptr);
+  }
+}

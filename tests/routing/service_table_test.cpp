@@ -147,3 +147,17 @@ TEST_CASE("times are told of the groups of methods that were measured") {
   CHECK(times[0].median > 15ms);
   CHECK(times[0].p99 >= times[0].median);
 }
+
+TEST_CASE("an explanation tells whose turn it is, and takes nobody's") {
+  for (const auto kind : {balance::policy_kind::round_robin, balance::policy_kind::weighted}) {
+    router_fixture it;
+    it.connected(3);
+    REQUIRE(it.core.set_policy("test.Echo", kind));
+    for (int i = 0; i < 5; ++i) {
+      const auto told = it.core.explain(it.echo, it.now);
+      (void)it.call();
+      for (const auto& each : told.candidates)
+        CHECK(each.next == (each.node == it.last<transmit>().to ? 1 : 0));
+    }
+  }
+}

@@ -57,6 +57,7 @@ std::string padded(const cell& what, std::size_t width) { return aligned(what, w
 
 void table::add(std::vector<cell> row) {
   TROUPE_INVARIANT(row.size() == columns_.size());
+  for (auto& each : row) std::replace(each.text.begin(), each.text.end(), '\n', ' ');
   rows_.push_back(std::move(row));
 }
 

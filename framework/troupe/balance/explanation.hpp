@@ -29,7 +29,8 @@ struct candidate {
   double share = 0;             // of this service's picks in the last 10 s or so, in [0, 1]
   double next = 0;              // how likely it gets the next one, in [0, 1]
   time_point ejected_until{};   // zero: not ejected
-  std::string why;  // why it is not picked now: "ejected: 5 failures in a row"; empty if it may be
+  std::string why;           // why it is not picked now: "ejected: 5 failures in a row"; empty if it may be
+  std::uint32_t weight = 0;  // as it is hosted
 };
 
 /// Where a policy comes from: later ones go before earlier ones. An interface counts from the first call by

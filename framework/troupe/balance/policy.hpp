@@ -28,6 +28,8 @@ class policy {
 
   /// One of `among`, which is never empty. Must not allocate once the number of replicas is steady.
   virtual preference pick(const candidates& among, const request& what, random_source& random) = 0;
+  /// Of one that goes by turns: a copy, with which `explain` tells whose is next, and takes nobody's.
+  virtual std::unique_ptr<policy> copy_turns() const { return nullptr; }
 };
 
 /// A built-in one. It serves one set of replicas.

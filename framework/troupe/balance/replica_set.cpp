@@ -197,8 +197,7 @@ double replica_set::hot(std::uint32_t group) const {
 }
 
 std::vector<double> replica_set::chances(policy& by, const request& what, random_source& random,
-                                         time_point now) {
-  constexpr int tries = 200;
+                                         time_point now, int tries) {
   std::vector<double> all(presence_.size());
   const candidates among = candidates_for(what, now);
   if (among.empty()) return all;

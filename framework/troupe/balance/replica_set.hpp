@@ -120,9 +120,10 @@ class replica_set {
   std::uint64_t ejections() const { return evidence_.ejections(); }
   /// Depends on the affinity key only for keyed requests, so it is explained without one.
   std::vector<candidate> explain(std::uint32_t group, time_point now) const;
-  /// How likely each replica is to get the next request of that kind, in [0, 1] by index: from picks of which
-  /// nothing comes.
-  std::vector<double> chances(policy& by, const request& what, random_source& random, time_point now);
+  /// How likely each replica is to get the next request of that kind, in [0, 1] by index: from so many picks,
+  /// of which nothing comes.
+  std::vector<double> chances(policy& by, const request& what, random_source& random, time_point now,
+                              int tries = 200);
 
  private:
   void touch(replica_index replica);

@@ -11,6 +11,7 @@ class round_robin final : public policy {
  public:
   std::string_view name() const override { return "round_robin"; }
   preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<round_robin>(*this); }
 
  private:
   replica_index next_ = 0;

@@ -12,6 +12,7 @@ class weighted final : public policy {
  public:
   std::string_view name() const override { return "weighted"; }
   preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<weighted>(*this); }
 
  private:
   in_proportion turns_;

@@ -16,6 +16,7 @@ class weighted_by_metrics final : public policy {
  public:
   std::string_view name() const override { return "weighted_by_metrics"; }
   preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<weighted_by_metrics>(*this); }
 
  private:
   in_proportion turns_;

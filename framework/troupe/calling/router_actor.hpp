@@ -51,7 +51,8 @@ class router_actor final : public actor::bound_actor, private egress::listener {
   };
   /// Without `method`: for the first one that was measured. `key`: of its parameters. Errors: not_found.
   void explain(std::string service, std::optional<std::uint32_t> method, std::uint64_t interface_id,
-               std::optional<std::uint64_t> key, std::function<void(result<service_view>)> take);
+               std::optional<std::uint64_t> key, std::string declared,
+               std::function<void(result<service_view>)> take);
   /// A call of this node's, by its name (base/ids.hpp). Errors: invalid_argument; not_found, also for one
   /// that was not kept.
   void find_call(std::string name, std::function<void(result<routing::recent_call>)> take);
@@ -59,6 +60,8 @@ class router_actor final : public actor::bound_actor, private egress::listener {
   using choice_of_calls =
       std::function<std::vector<const routing::recent_call*>(const routing::recent_calls&)>;
   void recall(choice_of_calls choose, std::function<void(std::vector<routing::recent_call>)> take);
+  /// As recent_calls::open.
+  void open_tap(routing::tap wanted);
   /// What to do about a service that nobody has spoken of yet. Whoever may make up names is refused, as each
   /// stays for good.
   enum class unknown : bool { refused, taken };

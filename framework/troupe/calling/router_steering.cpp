@@ -58,16 +58,17 @@ void router_actor::inspect(std::function<void(report)> take) {
 }
 
 void router_actor::explain(std::string service, std::optional<std::uint32_t> method,
-                           std::uint64_t interface_id, std::optional<std::uint64_t> key,
+                           std::uint64_t interface_id, std::optional<std::uint64_t> key, std::string declared,
                            std::function<void(result<service_view>)> take) {
-  post([this, service = std::move(service), method, interface_id, key, take = std::move(take)] {
+  post([this, service = std::move(service), method, interface_id, key, declared = std::move(declared),
+        take = std::move(take)] {
     // Not interned here: names that anybody makes up would stay for good.
     if (!core_.knows(service)) return take(nobody_knows(service));
     const auto ref = core_.intern(service);
     service_view seen;
     seen.times = core_.times_of(ref);
     seen.method = method ? *method : seen.times.empty() ? 0 : seen.times.front().method;
-    seen.replicas = core_.explain(ref, actor::now(), seen.method, key, interface_id);
+    seen.replicas = core_.explain(ref, actor::now(), seen.method, key, interface_id, declared);
     take(std::move(seen));
   });
 }
@@ -94,6 +95,10 @@ void router_actor::recall(choice_of_calls choose,
     for (const auto* each : choose(core_.recent())) kept.push_back(*each);
     take(std::move(kept));
   });
+}
+
+void router_actor::open_tap(routing::tap wanted) {
+  post([this, wanted = std::move(wanted)] { core_.open(wanted, actor::now()); });
 }
 
 void router_actor::account(std::function<void(std::vector<routing::service_account>)> take) {

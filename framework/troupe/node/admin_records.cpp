@@ -30,6 +30,7 @@ void write_candidate(admin::Candidate::Builder to, const balance::candidate& fro
   to.setInFlight(from.in_flight);
   to.setShare(from.share);
   to.setNext(from.next);
+  to.setWeight(from.weight);
   std::string state = from.why.empty() ? "healthy" : from.why;
   if (from.ejected_until > now && from.ejected_until != never)
     state += ", for " + format_duration(from.ejected_until - now) + " yet";

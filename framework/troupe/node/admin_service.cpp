@@ -109,8 +109,10 @@ task<> admin_service::explain(context& ctx, ExplainParams::Reader params, Explai
   std::optional<std::uint64_t> key;
   if (params.getKeyed()) key = params.getKey();
   auto asked = ask<result<calling::router_actor::service_view>>(
-      [this, method, interface = params.getInterfaceId(), key, service = text_of(params.getService())](
-          auto take) { of_.router().explain(service, method, interface, key, std::move(take)); });
+      [this, method, interface = params.getInterfaceId(), key, service = text_of(params.getService()),
+       declared = text_of(params.getDeclared())](auto take) {
+        of_.router().explain(service, method, interface, key, declared, std::move(take));
+      });
   const auto told = co_await asked;
   if (!told) co_return ctx.fail(told.error());
   write_explanation(results.initExplanation(), *told, actor::now());
@@ -126,6 +128,9 @@ task<> admin_service::explainCall(context& ctx, ExplainCallParams::Reader params
 }
 
 task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::Builder results) {
+  if (params.getTaps())
+    of_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
+                           std::chrono::microseconds(params.getSlowerMicros())});
   const auto choose = [service = text_of(params.getService()), most = std::min(params.getMost(), calls_max)](
                           const routing::recent_calls& all) { return all.list(service, most); };
   auto asked = ask<std::vector<routing::recent_call>>(

@@ -52,6 +52,7 @@ void tell_attempt(span& of, const routing::recent_call& call, std::size_t which)
                                              {"troupe.candidates", number(tried.candidates)},
                                              {"troupe.why_chosen", call.why_chosen(which)},
                                              {"troupe.outcome", routing::outcome_text(tried.record)}});
+  if (tried.runner_up > 0) of.attributes.emplace_back("troupe.runner_up_score", tried.runner_up);
   if (const auto next = call.what_followed(which); !next.empty())
     of.attributes.emplace_back("troupe.what_followed", next);
 }
@@ -111,7 +112,8 @@ gateway::span_batch write(const node::body& of, gateway::span_position since,
   const auto own = admin::AdminService::descriptor().service;
   for (const auto& each : calls) {
     made.end.calls = each.order;
-    if (each.service != own && each.trace) add_call(made.spans, each, of.shared->self, at);
+    if (each.service != own && each.trace && each.kept_for != routing::recent_call::reason::tapped)
+      add_call(made.spans, each, of.shared->self, at);
   }
   for (const auto& each : requests) {
     made.end.requests = each.order;

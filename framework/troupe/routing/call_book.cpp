@@ -250,8 +250,10 @@ void call_book::conclude(call_state& call, attempt_id winner, error failure, tim
   if (call.phase == phase::parked) leave_parking(call);
   --service.calls;
   wheel_.disarm(call_slab::slot_of(call.id));
-  if (const auto why = worth_remembering(call, winner, failure.code, service, now))
-    remember(recent_, *why, call, winner, failure, service, links_.nodes(), now);
+  auto why = worth_remembering(call, winner, failure.code, service, now);
+  if (!why && recent_.is_tapped(service.name, call.spec.method_name, now - call.began, now))
+    why = recent_call::reason::tapped;
+  if (why) remember(recent_, *why, call, winner, failure, service, links_.nodes(), now);
   service.totals.count(call, winner ? call.records[call_state::index_of(winner)].code : failure.code, now);
   slab_.release(call);
   auto& done = std::get<finish>(out.emplace_back(std::in_place_type<finish>));

@@ -74,6 +74,7 @@ class call_book {
   std::span<const attempt_record> history(call_id id) const;
   std::uint32_t under_way() const { return slab_.live(); }
   const recent_calls& recent() const { return recent_; }
+  void open(tap wanted, time_point now) { recent_.open(std::move(wanted), now); }
 
   struct counters {
     std::uint64_t calls = 0, attempts = 0, failovers = 0, backups = 0, hedges = 0, throttled = 0, failed = 0,

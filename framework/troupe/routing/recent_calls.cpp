@@ -53,6 +53,8 @@ std::string_view to_string(recent_call::reason value) {
       return "slow";
     case recent_call::reason::sampled:
       return "sampled";
+    case recent_call::reason::tapped:
+      return "tapped";
   }
   return "?";
 }
@@ -62,6 +64,21 @@ recent_call& recent_calls::add(recent_call::reason why) {
   place.kept_for = why;
   place.order = ++added_;
   return place;
+}
+
+void recent_calls::open(tap wanted, time_point now) {
+  constexpr std::size_t taps_max = 16;
+  std::erase_if(taps_, [now](const auto& each) { return each.second <= now; });
+  if (taps_.size() < taps_max || taps_.contains(wanted)) taps_[std::move(wanted)] = tapped_until_ = now + 2s;
+}
+
+bool recent_calls::matches_tap(std::string_view service, std::string_view method, duration took,
+                               time_point now) const {
+  return std::any_of(taps_.begin(), taps_.end(), [&](const auto& each) {
+    const auto& [wanted, until] = each;
+    return now < until && took >= wanted.slower && (wanted.service.empty() || wanted.service == service) &&
+           (wanted.method.empty() || wanted.method == method);
+  });
 }
 
 template <class Which>

@@ -12,6 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -37,7 +38,7 @@ struct remembered_attempt {
 };
 
 struct recent_call {
-  enum class reason : std::uint8_t { failed, repeated, declined, handed_over, slow, sampled };
+  enum class reason : std::uint8_t { failed, repeated, declined, handed_over, slow, sampled, tapped };
 
   call_id id;
   rpc::trace_context trace;  // with the span that it goes on from: of an attempt elsewhere; 0: it began it
@@ -66,8 +67,16 @@ struct recent_call {
   std::size_t count = 0;
 };
 
-/// "failed", "took several attempts", "answered with an error", "goes on with a stream", "slow", "sampled".
+/// "failed", "took several attempts", "answered with an error", "goes on with a stream", "slow", "sampled",
+/// "tapped".
 std::string_view to_string(recent_call::reason value);
+
+/// Calls that somebody is looking at, of which all are kept.
+struct tap {
+  std::string service, method;  // empty: any
+  duration slower{0};
+  auto operator<=>(const tap&) const = default;
+};
 
 class recent_calls {
  public:
@@ -75,6 +84,11 @@ class recent_calls {
 
   /// The place of the next one, to be filled in; what stood there is forgotten.
   recent_call& add(recent_call::reason why);
+  /// For the next two seconds; beyond 16 at once it does nothing.
+  void open(tap wanted, time_point now);
+  bool is_tapped(std::string_view service, std::string_view method, duration took, time_point now) const {
+    return now < tapped_until_ && matches_tap(service, method, took, now);
+  }
   /// Null where it was not kept, or has made room since.
   const recent_call* find(call_id call) const;
   /// Newest first, at most `most`; of all services where `service` is empty.
@@ -88,12 +102,15 @@ class recent_calls {
   /// In the order of their ends.
   template <class Which>
   std::vector<const recent_call*> collect(Which which) const;
+  bool matches_tap(std::string_view service, std::string_view method, duration took, time_point now) const;
 
   using circle = latest<recent_call>;
   /// By the reason.
-  std::array<circle, 6> kept_{circle(kept_max), circle(kept_max), circle(kept_max),
+  std::array<circle, 7> kept_{circle(kept_max), circle(kept_max), circle(kept_max), circle(kept_max),
                               circle(kept_max), circle(kept_max), circle(kept_max)};
   std::uint64_t added_ = 0;
+  std::map<tap, time_point> taps_;  // until then
+  time_point tapped_until_{};
 };
 
 }  // namespace troupe::routing

@@ -112,10 +112,12 @@ class router {
   std::uint32_t replicas_of(std::string_view service) const;
   bool knows(std::string_view service) const { return find_service(service).has_value(); }
   /// As the next call of the method would see it, with this affinity key if it has one. `interface_id`: of
-  /// the interface that declares it; 0: all count as having it.
+  /// the interface that declares it; 0: all count as having it. Before the first call: as if there were
+  /// links, and the interface had `declared` that policy.
   balance::explanation explain(service_ref service, time_point now, std::uint32_t method = 0,
-                               std::optional<std::uint64_t> key = {}, std::uint64_t interface_id = 0) const {
-    return services_.explain(service, method, key, now, interface_id);
+                               std::optional<std::uint64_t> key = {}, std::uint64_t interface_id = 0,
+                               std::string_view declared = {}) const {
+    return services_.explain(service, method, key, now, interface_id, declared);
   }
   using method_times = routing::method_times;
   /// Of those that were measured.
@@ -123,6 +125,7 @@ class router {
   /// Of every service that was called.
   std::vector<service_account> accounts(time_point now) const { return services_.accounts(now); }
   const recent_calls& recent() const { return calls_.recent(); }
+  void open(tap wanted, time_point now) { calls_.open(std::move(wanted), now); }
 
   // As in service_table.
   result<void> set_policy(std::string_view service, balance::policy_kind kind);

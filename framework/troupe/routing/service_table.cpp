@@ -97,12 +97,39 @@ void service_table::take_declared(service_ref service, std::string_view policy) 
 
 // --- Seeing -------------------------------------------------------------------------------------------
 
+std::unique_ptr<service_state> service_table::foresee(const service_state& real, std::string_view declared,
+                                                      time_point now) const {
+  using balance::standing;
+  auto made = std::make_unique<service_state>(real.name, settings_, salt_, now);
+  made->balancing = real.balancing;
+  made->chosen = real.chosen;
+  auto kind = balance::parse_policy_kind(real.policy->name());
+  if (const auto said = balance::parse_policy_kind(declared);
+      said && real.chosen == balance::policy_source::nobody)
+    kind = said, made->chosen = balance::policy_source::interface;
+  made->policy = kind ? balance::make_policy(*kind) : nullptr;
+  if (real.owners || declared == rpc::owner_policy) made->owners.emplace();
+  const auto count = real.replicas.size();
+  for (balance::replica_index i = 0; i < count; ++i) {
+    made->replicas.set(made->replicas.add(real.replicas.facts(i)), standing::unreachable, false);
+    for (const auto each : {standing::draining, standing::silent, standing::suspected, standing::degraded})
+      made->replicas.set(i, each, real.replicas.is(i, each));
+  }
+  for (balance::replica_index i = 0; i < count; ++i)
+    if (real.replicas.is(i, standing::absent)) made->replicas.remove(i);
+  return made;
+}
+
 balance::explanation service_table::explain(service_ref service, std::uint32_t method,
                                             std::optional<std::uint64_t> key, time_point now,
-                                            std::uint64_t interface_id) const {
-  service_state& state = *states_[service];
+                                            std::uint64_t interface_id, std::string_view declared) const {
+  service_state& real = *states_[service];
+  const bool is_untried = real.used == service_state::use::not_yet;
+  const auto foreseen = is_untried ? foresee(real, declared, now) : nullptr;
+  service_state& state = foreseen ? *foreseen : real;
+  balance::policy& policy = state.policy ? *state.policy : *real.policy;
   const std::uint32_t group = balance::replica_set::group_of(method);
-  balance::explanation told{state.name, std::string(state.policy->name()), state.replicas.explain(group, now),
+  balance::explanation told{state.name, std::string(policy.name()), state.replicas.explain(group, now),
                             state.chosen};
   if (state.owners) {
     told.policy = rpc::owner_policy;
@@ -119,13 +146,16 @@ balance::explanation service_table::explain(service_ref service, std::uint32_t m
   // Of its own, so that who looks on changes no choice.
   random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
   balance::request wanted{.group = group, .key = key};
-  if (interface_id != 0) wanted.among = state.releases.only_with(interface_id + method);
-  const auto chances = state.replicas.chances(*state.policy, wanted, random, now);
+  if (interface_id != 0) wanted.among = real.releases.only_with(interface_id + method);
+  const auto turns = policy.copy_turns();
+  const auto chances = turns ? state.replicas.chances(*turns, wanted, random, now, 1)
+                             : state.replicas.chances(policy, wanted, random, now);
   for (balance::replica_index i = 0; i < chances.size(); ++i)
     for (balance::candidate& each : told.candidates) {
       if (state.replicas.is(i, balance::standing::absent) || each.node != state.replicas.node_of(i)) continue;
       each.next = chances[i];
-      if (interface_id != 0 && state.releases.passes_over(i, interface_id + method))
+      each.weight = state.replicas.facts(i).weight;
+      if (interface_id != 0 && real.releases.passes_over(i, interface_id + method))
         each.why = "without this method";
     }
   return told;

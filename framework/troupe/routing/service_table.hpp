@@ -72,13 +72,17 @@ class service_table {
 
   /// See router::explain.
   balance::explanation explain(service_ref service, std::uint32_t method, std::optional<std::uint64_t> key,
-                               time_point now, std::uint64_t interface_id = 0) const;
+                               time_point now, std::uint64_t interface_id = 0,
+                               std::string_view declared = {}) const;
   /// Of those that were measured.
   std::vector<method_times> times_of(service_ref service) const;
   /// Of every service that was called.
   std::vector<service_account> accounts(time_point now) const;
 
  private:
+  /// A service that was never called, as it will be with links. No policy where that is a user's own.
+  std::unique_ptr<service_state> foresee(const service_state& real, std::string_view declared,
+                                         time_point now) const;
   /// Whose state may go to another name, if there is one among the next few.
   std::optional<service_ref> find_idle();
   void take_declared(service_ref service, std::string_view policy);

@@ -64,6 +64,7 @@ class method_names {
         if (one.facts.ordinal == ordinal) names.push_back(one.facts.name);
     return names.empty() ? "method " + std::to_string(ordinal) : joined(names, "|");
   }
+  std::string declared_policy() const { return described_ ? std::string(described_->policy()) : ""; }
   const reflection::method& facts_of(const std::string& name) const {
     if (described_)
       if (const auto* found = described_->find(name)) return found->facts;
@@ -96,38 +97,52 @@ void print_times(admin::Explanation::Reader told, const method_names& names) {
   times.print();
 }
 
-void print_candidates(admin::Explanation::Reader told) {
-  std::vector<column> columns{{"NODE"}, {"ADDRESS"}};
-  // Every candidate has the same terms; the first one's order is the formula's.
-  const bool scored = uses_score(text_of(told.getPolicy()));
-  std::vector<std::string> terms;  // that tell anybody from anybody
+/// Those that tell anybody from anybody, in the formula's order: name and weight.
+std::vector<std::pair<std::string, double>> telling_terms(admin::Explanation::Reader told) {
+  std::vector<std::pair<std::string, double>> terms;
   for (const auto candidate : told.getCandidates())
     for (const auto term : candidate.getTerms())
-      if (scored && term.getValue() * term.getWeight() > 0 &&
-          std::find(terms.begin(), terms.end(), text_of(term.getName())) == terms.end())
-        terms.push_back(text_of(term.getName()));
-  for (const auto& term : terms) columns.push_back({term, align::right});
-  if (scored) columns.push_back({"SCORE", align::right});
+      if (const std::pair one{text_of(term.getName()), term.getWeight()};
+          term.getValue() * term.getWeight() > 0 && std::find(terms.begin(), terms.end(), one) == terms.end())
+        terms.push_back(one);
+  return terms;
+}
+
+void print_candidates(admin::Explanation::Reader told) {
+  const auto policy = text_of(told.getPolicy());
+  const bool scored = uses_score(policy), weighted = policy == to_string(balance::policy_kind::weighted);
+  auto terms = telling_terms(told);
+  if (!scored) terms.clear();
+  std::vector<column> columns{{"NODE"}};
+  std::vector<std::string> summands, troubles;
+  for (const auto& [name, weight] : terms) {
+    columns.push_back({name, align::right});
+    summands.push_back(fixed(weight, 2) + " x " + name);
+  }
+  if (scored || weighted) columns.push_back({scored ? "SCORE" : "WEIGHT", align::right});
   for (const auto* title : {"NEXT", "SHARE", "IN FLIGHT"}) columns.push_back({title, align::right});
   columns.push_back({"STATE"});
   table shown(std::move(columns));
   for (const auto candidate : told.getCandidates()) {
-    std::vector<cell> row{text_of(candidate.getNode()), text_of(candidate.getAddress())};
-    for (const auto& name : terms) {
-      std::string text = "-";
+    std::vector<cell> row{text_of(candidate.getNode())};
+    for (const auto& [name, weight] : terms) {
+      auto& text = row.emplace_back("-").text;
       for (const auto term : candidate.getTerms())
-        if (text_of(term.getName()) == name)
-          text = fixed(term.getValue(), 2) + " x " + fixed(term.getWeight(), 2);
-      row.emplace_back(std::move(text));
+        if (text_of(term.getName()) == name) text = fixed(term.getValue(), 2);
     }
     if (scored) row.emplace_back(fixed(candidate.getScore(), 3));
+    if (weighted) row.emplace_back(std::to_string(candidate.getWeight()));
     for (const auto share : {candidate.getNext(), candidate.getShare()})
       row.emplace_back(fixed(share * 100, 0) + " %");
     row.emplace_back(std::to_string(candidate.getInFlight()));
-    row.emplace_back(text_of(candidate.getState()), colour_of_state(text_of(candidate.getState())));
+    const auto state = text_of(candidate.getState()), brief = state.substr(0, state.find_first_of(":,"));
+    row.emplace_back(brief, colour_of_state(state));
+    if (brief != state) troubles.push_back(text_of(candidate.getNode()) + " is " + state);
     shown.add(std::move(row));
   }
   shown.print();
+  if (!summands.empty()) print_line("SCORE = " + joined(summands, " + "));
+  for (const auto& each : troubles) print_line(each);
 }
 
 void print_view(const told_by& one, const method_names& names) {
@@ -162,6 +177,7 @@ struct call_kind {
   std::uint16_t method = admin::ANY_METHOD;
   std::uint64_t interface_id = 0;
   std::optional<std::uint64_t> key;  // the hash of what leads it to a replica
+  std::string policy;                // that its interface declares
 };
 
 // --- explain --why-not NODE -------------------------------------------------------------------------------
@@ -194,6 +210,9 @@ std::string why_not(admin::Explanation::Reader told, const std::string& node, co
   if (text_of(it->getState()) != "healthy") return node + " gets none: it is " + text_of(it->getState());
   const auto other = text_of(preferred->getNode());
   if (preferred->getNext() == 0) return "nobody can take a call now";
+  if (const auto known = balance::parse_policy_kind(policy);
+      known && balance::make_policy(*known)->copy_turns())
+    return node + " does not get it: by " + policy + " it is " + other + "'s turn";
   if (kind.key && preferred->getNext() == 1) return node + " gets none: these parameters lead to " + other;
   if (!uses_score(policy)) return node + " gets none: " + policy + " prefers " + other;
   const auto term = dearest_term(*it, *preferred);
@@ -210,7 +229,8 @@ std::vector<told_by> views_of(const connection& to, const explain_options& wante
   const auto asked = to.answering(wanted.node);
   auto told = ask_all(asked, [&](const auto& one) {
     return to.admin()
-        .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0), kind.interface_id)
+        .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0), kind.interface_id,
+                 kind.policy)
         .on(one.self.node)
         .within(ask_within);
   });
@@ -229,17 +249,6 @@ std::vector<told_by> views_of(const connection& to, const explain_options& wante
   return all;
 }
 
-/// All that there is to say before the first call.
-void print_replicas(const connection& to, const std::string& service) {
-  table shown({{"NODE"}, {"ADDRESS"}});
-  for (const auto& one : to.serving(service)) shown.add({one.name, to_string(one.address)});
-  shown.print();
-  std::printf(
-      "\nno node has called %s yet, troupe call aside: who does measures these, and can say whom it prefers, "
-      "and why\n",
-      service.c_str());
-}
-
 void explain_service(const common_options& common, const connection& to, explain_options wanted) {
   const auto named = to.target_of(wanted.what);
   wanted.what = named.service;
@@ -250,6 +259,7 @@ void explain_service(const common_options& common, const connection& to, explain
     const auto& facts = names.facts_of(wanted.method);
     kind = {facts.ordinal, facts.interface_id};
   }
+  kind.policy = names.declared_policy();
   if (!wanted.params.empty()) kind.key = names.key_of(wanted.method, wanted.params);
   if (!wanted.why_not.empty()) (void)to.require(wanted.why_not);
   const auto all = views_of(to, wanted, kind);
@@ -262,7 +272,8 @@ void explain_service(const common_options& common, const connection& to, explain
     }
     return print_json(json::object({{"service", wanted.what}, {"views", std::move(views)}}));
   }
-  if (!has_called(all.front()) && !calls_it(all.front())) return print_replicas(to, wanted.what);
+  if (!has_called(all.front()) && !calls_it(all.front()))
+    print_line("no node has called " + wanted.what + " yet, troupe call aside: nothing is measured\n");
   for (const auto& one : all) {
     if (&one != &all.front()) std::puts("");
     print_view(one, names);
@@ -284,7 +295,7 @@ void explain(const common_options& common, const explain_options& wanted) {
 void add_explain_verb(command_line& to) {
   const auto wanted = std::make_shared<explain_options>();
   auto* verb = to.verb(
-      "explain", "Shows why a replica is chosen, term by term (value x weight); or what became of a call.",
+      "explain", "Shows why a replica is chosen, term by term; or what became of a call.",
       "  troupe explain shop.Cart                       by every node that calls it\n"
       "  troupe explain shop.Cart.get --node web-1\n"
       "  troupe explain shop.Cart.get '{\"user\": \"ann\"}' --why-not cart-1     who would get that call, "

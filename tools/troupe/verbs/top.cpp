@@ -25,6 +25,7 @@ using json = nlohmann::ordered_json;
 using wire::text_of;
 
 struct top_options {
+  std::string node;
   std::string service;
   duration every = std::chrono::seconds(1);
   duration how_long = duration::max();
@@ -75,9 +76,10 @@ using snapshot = std::map<replica_method, totals>;
 
 enum class missing_nodes : bool { are_said, were_said };
 
-snapshot look(const connection& to, const std::string& service, missing_nodes missing) {
+snapshot look(const connection& to, const std::string& service, const std::string& node,
+              missing_nodes missing) {
   snapshot all;
-  const auto asked = to.answering();
+  const auto asked = to.answering(node);
   const auto told = ask_all(
       asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
@@ -181,11 +183,11 @@ void print_as_json(const std::vector<line>& all) {
 void top(const common_options& common, const top_options& wanted) {
   const connection to(common);
   if (!wanted.service.empty()) (void)to.serving(wanted.service);
-  auto before = look(to, wanted.service, missing_nodes::are_said);
+  auto before = look(to, wanted.service, wanted.node, missing_nodes::are_said);
   const until_interrupted watching(wanted.how_long);
   for (auto last = std::chrono::steady_clock::now(); watching.goes_on();) {
     watching.pause(wanted.every);
-    auto now = look(to, wanted.service, missing_nodes::were_said);
+    auto now = look(to, wanted.service, wanted.node, missing_nodes::were_said);
     const auto at = std::chrono::steady_clock::now();
     const auto changed = compare(before, now, at - last);
     common.format == format::json ? print_as_json(changed) : print_lines(changed, wanted.most);
@@ -203,6 +205,7 @@ void add_top_verb(command_line& to) {
               "  troupe top\n  troupe top shop.Cart --every 5s\n  troupe top --for 1s -o json\n",
               [&common = to.common, wanted] { top(common, *wanted); });
   verb->add_option("SERVICE", wanted->service, "only this one");
+  verb->add_option("--node", wanted->node, "only what this one serves")->type_name("NODE");
   add_duration(verb, "--every", wanted->every, "how long is counted at a time (1s)");
   add_duration(verb, "--for", wanted->how_long, "how long to go on");
   verb->add_option("--most", wanted->most, "how many lines")->check(CLI::Range(1, 1000))->type_name("N");
