@@ -1,6 +1,8 @@
 // Calls that handlers make, down to one that comes back to where it began.
+#include <atomic>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -98,4 +100,80 @@ TEST_CASE("a call that goes in circles ends, long before its time is up") {
   REQUIRE_FALSE(told);
   CHECK(told.error().code == code::failed_precondition);
   CHECK(told.error().text.find("goes in circles, as 32 handlers wait for it") != std::string::npos);
+}
+
+namespace {
+
+/// The last step waits until nobody waits for it, or until it is told to end.
+struct long_branch {
+  class steps final : public ring::RingService {
+   public:
+    steps(client<ring::Ring> next, long_branch* told) : next_(std::move(next)), told_(*told) {}
+
+    task<> go(context& ctx, GoParams::Reader params, GoResults::Builder) override {
+      return step(ctx, params.getSteps());
+    }
+    task<> change(context& ctx, ChangeParams::Reader params, ChangeResults::Builder) override {
+      return step(ctx, params.getSteps());
+    }
+
+   private:
+    task<> step(context& ctx, std::uint32_t left) {
+      ++told_.begun;
+      while (left == told_.waits_at && !ctx.cancelled() && !told_.ends) co_await ctx.sleep(1ms);
+      if (left > 0 && left == told_.changes_at) (void)co_await next_.change(ctx, left - 1);
+      if (left > 0 && left != told_.changes_at) (void)co_await next_.go(ctx, left - 1);
+      told_.cancelled += ctx.cancelled();
+      ++told_.ended;
+    }
+
+    client<ring::Ring> next_;
+    long_branch& told_;
+  };
+
+  long_branch() {
+    served.host<steps>({}, rings, this);
+    served.ready();
+  }
+  /// Once so many handlers have begun.
+  template <class Call>
+  void withdraw(Call made, int handlers) {
+    std::atomic<bool> is_over = false;
+    std::optional pending(std::move(made).begin([&](const auto&) { is_over = true; }));
+    REQUIRE(lab::eventually([&] { return begun == handlers; }));
+    pending.reset();
+    REQUIRE(lab::eventually([&] { return is_over.load(); }));
+  }
+
+  std::atomic<std::uint32_t> waits_at = 0, changes_at = 0;
+  std::atomic<int> begun = 0, cancelled = 0, ended = 0;
+  std::atomic<bool> ends = false;
+  node served{lab::options_of("ring")};
+  client<ring::Ring> rings = served.client<ring::Ring>();
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(long_branch, "a branch that is withdrawn withdraws what it reads, all the way down") {
+  withdraw(rings.go(3), 4);
+  CHECK(lab::eventually([&] { return cancelled == 4; }));
+}
+
+TEST_CASE_FIXTURE(long_branch, "what a withdrawn branch reads later reaches nobody") {
+  waits_at = 3;
+  withdraw(rings.go(3), 1);
+  REQUIRE(lab::eventually([&] { return ended == 1; }));
+  CHECK(begun == 1);
+}
+
+TEST_CASE_FIXTURE(long_branch, "what changes something is not withdrawn for its caller, nor are its reads") {
+  SUBCASE("a change below a read") {
+    changes_at = 2;
+    withdraw(rings.go(2), 3);
+  }
+  SUBCASE("reads below a change") { withdraw(rings.change(2), 3); }
+  REQUIRE(rings.once(0).wait().error().code == code::unimplemented);  // by now all have heard
+  ends = true;
+  REQUIRE(lab::eventually([&] { return ended == 3; }));
+  CHECK(cancelled == 1);
 }

@@ -10,4 +10,5 @@ interface Ring $Troupe.service("ring.Ring") $Troupe.timeout("20s") $Troupe.safet
   # What the last of them saw.
   wait @1 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.reentrancy(queued);
   once @2 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.reentrancy(refused);
+  change @3 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.safety(idempotent);
 }

@@ -34,8 +34,8 @@ class call_port {
   /// as UNAVAILABLE when the node has stopped. From any thread.
   virtual void submit(call_ptr call) = 0;
 
-  /// Nobody waits any more for a call that was submitted here: it ends as CANCELLED, and what it has asked is
-  /// told so. Nothing happens to one that has ended. From any thread.
+  /// Nobody waits any more for a call that was or will be submitted here: it ends as CANCELLED, and what it
+  /// has asked is told so. Nothing happens to one that has ended. From any thread.
   virtual void withdraw(call_ptr call) = 0;
 
   /// Runs `what` in a turn of `home` (null: on the event loop's thread) after `wait`; never if the node

@@ -38,12 +38,11 @@ bool is_default(capnp::AnyPointer::Reader what) {
 
 }  // namespace
 
-void outgoing_call::succeed(wire::message_ptr answer, capnp::AnyPointer::Reader results) {
+void outgoing_call::succeed(wire::message_ptr reply, capnp::AnyPointer::Reader results) {
   // The head of most streams: it reads the same without its message, which would be kept as long as they
   // last.
   if (items && is_default(results)) return;
-  answer_ = std::move(answer);
-  results_ = results;
+  answer_ = {std::move(reply), results};
 }
 
 call_error outgoing_call::failure(code code, std::string text) const {

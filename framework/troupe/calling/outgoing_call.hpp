@@ -61,6 +61,7 @@ class outgoing_call final : public actor::returned_call {
   };
   [[no_unique_address]] method_numbers numbers;
   bool comes_back = false;       // as wire::attempt_head has it
+  bool withdrawn = false;        // the router's, which may hear of that before the call itself
   std::string_view policy;       // that the interface declares; empty: none. As `service`
   rpc::method_traits traits;     // the method's, until the caller says otherwise; time runs from submission
   time_point not_after = never;  // the deadline of the handler that makes the call
@@ -86,7 +87,7 @@ class outgoing_call final : public actor::returned_call {
 
   /// Exactly one of these, once. `finish` then brings the call home. Where the answer opens a stream, that
   /// has begun before.
-  void succeed(wire::message_ptr answer, capnp::AnyPointer::Reader results);
+  void succeed(wire::message_ptr reply, capnp::AnyPointer::Reader results);
   void fail(call_error problem);
   /// What a failure of this call begins with: whose it is.
   call_error failure(code code, std::string text) const;
@@ -100,15 +101,19 @@ class outgoing_call final : public actor::returned_call {
 
   const std::unique_ptr<call_error>& problem() const { return problem_; }
   /// Only without a problem. Throws kj::Exception where the peer sent nonsense.
-  capnp::AnyPointer::Reader results() const { return results_; }
+  capnp::AnyPointer::Reader results() const { return answer_.results; }
 
   /// Blocks until finished. Not in an actor's turn.
   void wait() const;
 
  private:
+  struct answer {
+    wire::message_ptr message;
+    capnp::AnyPointer::Reader results;  // in it
+  };
+
   wire::request_envelope envelope_;
-  wire::message_ptr answer_;
-  capnp::AnyPointer::Reader results_;  // in it
+  answer answer_;
   std::unique_ptr<call_error> problem_;
   std::atomic<bool> finished_{false};
 };

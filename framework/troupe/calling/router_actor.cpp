@@ -111,7 +111,7 @@ void router_actor::turn() {
     else if (auto* said = std::get_if<stream_word>(&item))
       streams_.hear(std::move(*said));
     else if (const auto* left = std::get_if<router_port::withdrawal>(&item))
-      core_.cancel(left->of->id, now, actions_), settle(now);
+      left->of->withdrawn = true, core_.cancel(left->of->id, now, actions_), settle(now);
     else
       later_.add(std::move(std::get<router_port::later>(item)));
   }
@@ -123,6 +123,7 @@ void router_actor::turn() {
 
 void router_actor::begin_call(call_ptr call, time_point now) {
   auto& spec = *call;
+  if (spec.withdrawn) spec.fail(spec.failure(code::cancelled, "it was withdrawn before it was made"));
   if (spec.problem()) return bring_home(std::move(call));  // it was refused before it came here
   if (!spec.metadata.empty()) spec.envelope().set_metadata(spec.metadata);
   // No replica would read it: each would close the link, with everybody's calls on it.
@@ -275,19 +276,19 @@ void router_actor::call_again(call_ptr call, duration wait) {
 
 void router_actor::perform(routing::finish& what, time_point now) {
   auto call = std::move(calls_[routing::router::slot_of(what.call)]);
-  if (what.winner) call->replica = answer_from_;
+  if (what.winner) call->replica = answer_.from;
   // An answer wins also where it is the handler's error: to the core it is the application's own business.
-  const bool declined = what.winner && answer_problem_;
+  const bool declined = what.winner && answer_.problem;
   if (declined) {
-    what.failure = *std::exchange(answer_problem_, std::nullopt);
-    what.advice = answer_advice_;
+    what.failure = *std::exchange(answer_.problem, std::nullopt);
+    what.advice = answer_.advice;
   }
   if (what.winner && !declined) {
-    if (answer_opens_ != 0)
-      streams_.open(call, what.winner, answer_from_, answer_opens_);
+    if (answer_.opens != 0)
+      streams_.open(call, what.winner, answer_.from, answer_.opens);
     else if (call->items)
       call->items->end();
-    call->succeed(std::move(answer_), answer_results_);
+    call->succeed(std::move(answer_.message), answer_.results);
   } else {
     // Then the stream is the next call's.
     if (call->items && streams_.try_again(*call, what.failure.code, now)) call->items = nullptr;
@@ -387,17 +388,17 @@ result<void> router_actor::on_reply(node_id from, wire::message_ptr reply, time_
     what.code = failed->code;
     what.text = failed->text;
     what.owner = failed->owner;
-    what.advice = answer_advice_ = failed->advice;
-    if (what.fate == retry::fate::answered) answer_problem_ = error{what.code, std::string(what.text)};
+    what.advice = answer_.advice = failed->advice;
+    if (what.fate == retry::fate::answered) answer_.problem = error{what.code, std::string(what.text)};
   }
-  answer_ = std::move(reply);
-  answer_results_ = said->results;
-  answer_from_ = from;
-  answer_opens_ = said->opens ? said->stream_credit : 0;
+  answer_.message = std::move(reply);
+  answer_.results = said->results;
+  answer_.from = from;
+  answer_.opens = said->opens ? said->stream_credit : 0;
   core_.answered(said->attempt, what, now, actions_);
   settle(now);
-  answer_.reset();
-  answer_problem_.reset();
+  answer_.message.reset();
+  answer_.problem.reset();
   return {};
 }
 
@@ -433,6 +434,7 @@ void router_actor::nodes_changed(std::vector<node_change> changes) {
       else
         links_.learn(what, now);
   });
+  ++times_changed_;
 }
 
 // --- Time and the end ------------------------------------------------------------------------------

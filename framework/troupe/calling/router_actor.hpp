@@ -5,6 +5,7 @@
 // port, and leave in batches: one write a link.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,6 +40,8 @@ class router_actor final : public actor::bound_actor, private egress::listener {
   /// Where requests to this very node go. Once, before the first call.
   void serve_locally(std::shared_ptr<actor::inbox<wire::frame>> requests);
   void nodes_changed(std::vector<node_change> changes);
+  /// How often that was said. Told at once.
+  std::uint64_t times_changed() const { return times_changed_; }
   /// Who was heard on a link is told to `heard`, a few times a second, on the event loop's thread. Once.
   void report_life(std::function<void(std::vector<identity>)> heard);
 
@@ -143,14 +146,19 @@ class router_actor final : public actor::bound_actor, private egress::listener {
   routing::actions actions_;
   std::size_t performed_ = 0;
   std::size_t finished_ = 0;
+  std::atomic<std::uint64_t> times_changed_{0};
   std::uint64_t traces_ = 0;  // that calls have begun here
   bool settling_ = false;
-  wire::message_ptr answer_;                  // being read: the winner's, if it wins
-  capnp::AnyPointer::Reader answer_results_;  // in it
-  std::optional<error> answer_problem_;       // what it says, where its handler failed
-  rpc::advice answer_advice_ = rpc::advice::may_retry;
-  node_id answer_from_;
-  std::uint32_t answer_opens_ = 0;  // a stream, with so much credit
+  /// Being read: the winner's, if it wins.
+  struct reply_at_hand {
+    wire::message_ptr message;
+    capnp::AnyPointer::Reader results;  // in it
+    std::optional<error> problem;       // what it says, where its handler failed
+    rpc::advice advice = rpc::advice::may_retry;
+    node_id from;
+    std::uint32_t opens = 0;  // a stream, with so much credit
+  };
+  reply_at_hand answer_;
   std::vector<router_port::item> taken_;
   agenda later_;
   std::function<void(outgoing_call&)> after_;

@@ -43,6 +43,9 @@ struct trace_context {
   friend bool operator==(const trace_context&, const trace_context&) = default;
 };
 
+/// What tracing systems add to it, as a `tracestate` header has it, is the one metadata that calls inherit.
+inline constexpr const char* trace_state_key = "tracestate";
+
 /// The span of an attempt: whoever knows who made it can name it again.
 std::uint64_t span_of(attempt_id attempt, const identity& caller);
 /// That of a call with several attempts, theirs being below it.

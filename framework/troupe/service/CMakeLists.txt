@@ -15,6 +15,7 @@ troupe_add_room(service
     inquiry.hpp
     interceptor.hpp
     interface.hpp
+    reads_under_way.hpp
     resumption.hpp
     schedule.hpp
     service.hpp
@@ -32,5 +33,6 @@ troupe_add_room(service
     client.cpp
     context.cpp
     coroutine_host.cpp
+    reads_under_way.cpp
   LINKS troupe::calling troupe::serving troupe::wire troupe::rpc troupe::base troupe::actor
     CapnProto::capnp CapnProto::capnp-rpc spdlog::spdlog)

@@ -35,8 +35,9 @@ void prolong_chain(calling::outgoing_call& made, const serving::incoming_request
 
 }  // namespace
 
-void client_base::prepare(calling::outgoing_call& made, const interface_descriptor& interface,
+void client_base::prepare(const calling::call_ptr& what, const interface_descriptor& interface,
                           const method_descriptor& method, const context* ctx) const {
+  auto& made = *what;
   made.init({service_ ? std::string_view(*service_) : interface.service, method.interface_id, method.ordinal},
             method.name);
   made.names = service_;
@@ -47,8 +48,11 @@ void client_base::prepare(calling::outgoing_call& made, const interface_descript
     if (!made.traits.criticality) made.traits.criticality = ctx->criticality();
     made.not_after = ctx->deadline();
     made.trace = ctx->trace();
+    if (const auto state = ctx->metadata(rpc::trace_state_key); !state.empty())
+      calling::say(made.metadata, rpc::trace_state_key, std::string(state));
     prolong_chain(made, ctx->request());
     if (const auto first = ctx->first_caller(); !first.empty()) made.envelope().set_first_caller(first);
+    if (made.traits.safety == rpc::safety::read_only) ctx->note_read(what, port_);
   }
 }
 

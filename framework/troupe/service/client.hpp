@@ -271,13 +271,13 @@ class client_base {
   calling::call_ptr made(const interface_descriptor& interface, const method_descriptor& method,
                          const context* ctx, Build&& build) const {
     auto what = calling::outgoing_call::make();
-    prepare(*what, interface, method, ctx);
+    prepare(what, interface, method, ctx);
     auto params = what->params();
     build(params.initAs<Params>());
     if (method.affinity != nullptr) what->affinity = method.affinity(params.asReader());
     return what;
   }
-  void prepare(calling::outgoing_call& made, const interface_descriptor& interface,
+  void prepare(const calling::call_ptr& what, const interface_descriptor& interface,
                const method_descriptor& method, const context* ctx) const;
 
   std::shared_ptr<calling::call_port> port_;

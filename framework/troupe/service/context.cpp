@@ -4,6 +4,7 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/rpc/log_name.hpp>
 #include <troupe/service/context.hpp>
+#include <troupe/service/reads_under_way.hpp>
 
 namespace troupe {
 
@@ -12,6 +13,7 @@ context::context(serving::request_ptr request, const std::shared_ptr<calling::ca
     : request_(std::move(request)), port_(port), host_(host) {}
 
 context::~context() {
+  if (reads_ != nullptr) reads_->forget();
   if (stream_) stream_->close();  // before its request goes back
 }
 
@@ -24,6 +26,18 @@ time_point context::deadline() const {
 const std::shared_ptr<serving::result_stream>& context::stream() {
   if (!stream_) stream_ = std::make_shared<serving::result_stream>(*request_);
   return stream_;
+}
+
+void context::note_read(const calling::call_ptr& call,
+                        const std::shared_ptr<calling::call_port>& where) const {
+  if (reads_ == nullptr) {
+    if (stream_ || !host_.only_reads(*request_)) return;
+    auto made = std::make_unique<reads_under_way>();
+    reads_ = made.get();
+    request_->tell_of_cancellation(std::move(made));
+  }
+  reads_->add(call, where);
+  if (cancelled()) reads_->on_cancelled(*request_);
 }
 
 std::string context::call_id() const { return call_name(request_->caller(), request_->call()); }

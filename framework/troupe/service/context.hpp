@@ -22,6 +22,8 @@ namespace troupe {
 
 using rpc::trace_context;
 
+class reads_under_way;
+
 /// What a context asks of the host of its handler.
 class handler_host {
  public:
@@ -29,6 +31,8 @@ class handler_host {
   virtual void keep(task<> what) = 0;
   /// Where handlers write.
   virtual spdlog::logger& log() = 0;
+  /// Whether its method is declared readOnly.
+  virtual bool only_reads(const serving::incoming_request& request) const = 0;
 
  protected:
   ~handler_host() = default;
@@ -47,7 +51,8 @@ class context {
   /// a stream has begun there is no limit.
   duration remaining() const;
   time_point deadline() const;
-  /// True once nobody waits for the answer any more. Worth a look in long handlers.
+  /// True once nobody waits for the answer any more. Worth a look in long handlers. Where the method only
+  /// reads, and has no stream, its calls that only read end as CANCELLED then.
   bool cancelled() const { return request_->cancelled(); }
 
   /// How much it matters. Calls made with this context are as critical, unless their method says otherwise.
@@ -124,6 +129,8 @@ class context {
   // For the host and for stubs.
   serving::incoming_request& request() const { return *request_; }
   const std::shared_ptr<calling::call_port>& port() const { return port_; }
+  /// Of a call that only reads, and is about to be made at `where`: see reads_under_way.hpp.
+  void note_read(const calling::call_ptr& call, const std::shared_ptr<calling::call_port>& where) const;
   void belongs_to(actor_home* activation) { actor_ = activation; }
   /// Of a method that has one. Made when it is first asked for, in a turn.
   const std::shared_ptr<serving::result_stream>& stream();
@@ -135,6 +142,7 @@ class context {
   actor_home* actor_ = nullptr;          // in the turn of a virtual one
   std::shared_ptr<spdlog::logger> log_;  // null until something is written
   std::shared_ptr<serving::result_stream> stream_;
+  mutable reads_under_way* reads_ = nullptr;  // the request's; null until the first
 };
 
 }  // namespace troupe

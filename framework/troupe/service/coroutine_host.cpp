@@ -32,9 +32,17 @@ void coroutine_host::answer_exception(context& ctx, const std::exception_ptr& th
   ctx.fail(code::internal, problem);
 }
 
+const method_descriptor* coroutine_host::method_of(const serving::incoming_request& request) const {
+  return hosted_->interface().find(request.method().interface_id, request.method().ordinal);
+}
+
+bool coroutine_host::only_reads(const serving::incoming_request& request) const {
+  const auto* const method = method_of(request);
+  return method != nullptr && method->traits.safety == rpc::safety::read_only;
+}
+
 std::string_view coroutine_host::method_name(context& ctx) const {
-  const auto& asked = ctx.request().method();
-  const auto* const method = hosted_->interface().find(asked.interface_id, asked.ordinal);
+  const auto* const method = method_of(ctx.request());
   return method != nullptr ? std::string_view(method->name) : "a method";
 }
 

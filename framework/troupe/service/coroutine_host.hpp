@@ -57,6 +57,8 @@ class coroutine_host final : public serving::request_handler, private handler_ho
 
   void keep(task<> what) override;
   spdlog::logger& log() override { return *log_; }
+  bool only_reads(const serving::incoming_request& request) const override;
+  const method_descriptor* method_of(const serving::incoming_request& request) const;
   void reap_background();
   std::string_view method_name(context& ctx) const;
   static void note_end(void* record);

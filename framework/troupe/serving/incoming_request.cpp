@@ -17,7 +17,7 @@ incoming_request::incoming_request(wire::frame what, const wire::frame_limits& l
   reply_.answers(attempt());
 }
 
-incoming_request::~incoming_request() = default;
+incoming_request::~incoming_request() { delete listener_.load(); }
 
 void incoming_request::came_from(std::shared_ptr<const sender> who) {
   sender_ = std::move(who);
@@ -34,12 +34,16 @@ void incoming_request::let_in(service_gauges& gauges, std::shared_ptr<outbox> ho
   home_ = std::move(home);
 }
 
+void incoming_request::cancel() {
+  cancelled_.store(true);
+  if (auto* const listener = listener_.load()) listener->on_cancelled(*this);
+}
+
 bool incoming_request::take_turn(const admission::turn& what, time_point now) {
   expired_ = what.fate != admission::fate::begins;
   if (what.fate == admission::fate::too_late) return expire(), false;
   if (cancelled()) {
-    // A caller gives up at its deadline, which is a little before this node's.
-    if (now - arrived_ >= allowed() - allowed() / 20) return expire(), false;
+    if (is_callers_time_up(now)) return expire(), false;
     return fail(code::cancelled, "nobody waits for it any more", executed::no), false;
   }
   if (gives_way(what)) return false;

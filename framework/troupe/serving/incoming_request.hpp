@@ -61,6 +61,13 @@ struct request_notes {
   incoming_request* next = nullptr;
 };
 
+/// Hears, on the event loop's thread, that nobody waits for a request any more.
+class cancellation_listener {
+ public:
+  virtual ~cancellation_listener() = default;
+  virtual void on_cancelled(const incoming_request& request) = 0;
+};
+
 class incoming_request final : public actor::queued_request, public wire::recycled {
  public:
   /// Any frame that came in: most are requests, and opening one once is what makes this the place to ask
@@ -112,7 +119,9 @@ class incoming_request final : public actor::queued_request, public wire::recycl
   const std::string& caller_name() const { return sender_->name; }
   const principal* caller_shown() const { return sender_->shown ? &*sender_->shown : nullptr; }
   /// True once nobody waits for the answer any more: the caller said so, or its link is gone.
-  bool cancelled() const { return cancelled_.load(std::memory_order_relaxed); }
+  bool cancelled() const { return cancelled_.load(); }
+  /// A caller gives up at its deadline, which is a little before this node's.
+  bool is_callers_time_up(time_point now) const { return now - arrived_ >= allowed() - allowed() / 20; }
 
   /// What the stream of its results begins with.
   std::uint32_t stream_credit() const { return head_.attempt.stream_credit; }
@@ -128,7 +137,9 @@ class incoming_request final : public actor::queued_request, public wire::recycl
   void gives_credit(std::uint32_t bytes) { params_credit_ = bytes; }
   std::uint32_t params_credit() const { return params_credit_; }
   /// By the server, at any time.
-  void cancel() { cancelled_.store(true, std::memory_order_relaxed); }
+  void cancel();
+  /// By its handler, once. Of what has happened before, `cancelled` tells afterwards.
+  void tell_of_cancellation(std::unique_ptr<cancellation_listener> who) { listener_.store(who.release()); }
   /// By the server: it is past its deadline, or answers by a stream, and holds no room any more.
   void overstay() { overstayed_ = true; }
   bool has_overstayed() const { return overstayed_; }
@@ -219,6 +230,7 @@ class incoming_request final : public actor::queued_request, public wire::recycl
   time_point execution_began_{};
   time_point completed_{};
   duration worked_{0};
+  std::atomic<cancellation_listener*> listener_{nullptr};  // its own
   std::atomic<bool> cancelled_{false};
   outcome outcome_ = outcome::open;
   executed executed_ = executed::no;
