@@ -104,10 +104,23 @@ TEST_CASE("Prometheus scrapes a cluster through a kill, and the dashboard's quer
   };
   CHECK(tells(R"(sum(troupe_client_calls_total{service="hello.Greeter",code="OK"}))", "40"));
   CHECK(tells(R"(sum(troupe_client_calls_total{service="hello.Greeter"}))", "40"));
+  CHECK(eventually(
+      [&] { return !watching.ask("sum by (service, code) (rate(troupe_client_calls_total[1m]))").empty(); }));
+  // One that is refused, one that fails, and one that the gateway's node serves: so each panel has something
+  // to show.
+  at.succeeds("fault greeter-2 hello.Greeter --refuse 100");
+  CHECK(http::post(where, "/hello.Greeter/greet", "{}").status != 200);
+  at.succeeds("fault greeter-2 hello.Greeter --fail 100");
+  CHECK(http::post(where, "/hello.Greeter/greet", "{}").status == 500);
+  at.succeeds("stats gateway-1");
   CHECK(tells(R"(troupe_members{state="alive"})", "2"));
   CHECK(tells(R"(count(ALERTS{alertname="TroupeNodeDied"}))", "1"));
 
   std::ifstream file(from_environment("TROUPE_SOURCE_DIR") + "/examples/monitoring/dashboard.json");
-  for (const auto& panel : json::parse(file).at("panels"))
-    for (const auto& each : panel.at("targets")) (void)watching.ask(each.at("expr").get<std::string>());
+  const auto dashboard = json::parse(file);
+  for (const auto& panel : dashboard.at("panels"))
+    for (const auto& each : panel.at("targets")) {
+      const auto query = each.at("expr").get<std::string>();
+      CHECK_MESSAGE(eventually([&] { return !watching.ask(query).empty(); }), query);
+    }
 }

@@ -26,6 +26,8 @@ endif()
 
 find_program(promtool promtool)
 if(promtool)
+  add_test(NAME monitoring_config COMMAND "${promtool}" check rules --lint-fatal "${PROJECT_SOURCE_DIR}/examples/monitoring/rules.yml")
+  troupe_limit_test(monitoring_config SECONDS 30)
   add_test(NAME monitoring_rules COMMAND "${promtool}" test rules "${PROJECT_SOURCE_DIR}/examples/monitoring/rules_test.yml")
   troupe_limit_test(monitoring_rules SECONDS 30)
 else()

@@ -71,6 +71,51 @@ TEST_CASE_FIXTURE(counter, "GET calls what only reads") {
   CHECK(told->executed == 1);
 }
 
+TEST_CASE_FIXTURE(counter, "no method is called without what the URL says; other paths take any query") {
+  const auto& at = *served.gateway_address();
+  CHECK(http::get(at, "/lab.Bench/echo?text=x").status == 400);
+  CHECK(post("echo?message=%7B%7D", "").status == 400);
+  CHECK(told->executed == 0);
+  CHECK(http::get(at, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
+            .body.starts_with(R"({"text": "???")"));
+  for (const std::string path : {"/", "/live", "/metrics", "/openapi.json", "/live/lab.Bench"})
+    CHECK_MESSAGE(http::get(at, path + "?v=1").status == 200, path);
+}
+
+TEST_CASE_FIXTURE(counter, "who waits with his body is told to go on, unless it would be refused") {
+  const auto head = [](const std::string& length) {
+    return "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nExpect: "
+           "100-Continue\r\nContent-Length: " +
+           length + "\r\n\r\n";
+  };
+  http::connection with(*served.gateway_address());
+  with.send(head("2"));
+  CHECK(with.read_until("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
+  with.send("{}");
+  CHECK(with.read_until("counter").find("200 OK") != std::string::npos);
+  CHECK(http::say(*served.gateway_address(), head("99999999")).status == 413);
+}
+
+TEST_CASE(
+    "a service whose last replica has gone is unavailable at once, and its successor's interface is known") {
+  node door(with_gateway("door"));
+  const auto& at = *door.gateway_address();
+  const auto is_ready = [&] { return http::get(at, "/ready/lab.Bench").status == 200; };
+  {
+    node replica(lab::options_of("replica", {to_string(door.address())}));
+    lab::host_bench(replica, std::make_shared<lab::notes>());
+    replica.ready();
+    REQUIRE(lab::eventually([&] { return http::get(at, "/lab.Bench/echo").status == 200; }));
+  }
+  REQUIRE(lab::eventually([&] { return !is_ready(); }));
+  for (int i = 0; i < 2; ++i)
+    CHECK(http::get(at, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
+  struct successor final : lab::AideService {};
+  door.host<successor>({.as = "lab.Bench"});
+  door.ready();
+  CHECK(lab::eventually([&] { return http::get(at, "/lab.Bench/urgent").status == 501; }));
+}
+
 TEST_CASE_FIXTURE(counter, "metadata, a trace and a deadline reach the handler") {
   const auto said = post("about", R"({"key": "tenant"})",
                          {"Troupe-Meta-Tenant: a", "Connect-Timeout-Ms: 5000",
@@ -81,6 +126,23 @@ TEST_CASE_FIXTURE(counter, "metadata, a trace and a deadline reach the handler")
   const auto left = said.body.find(R"("remainingMicros": ")");
   REQUIRE(left != std::string::npos);
   CHECK(std::stoll(said.body.substr(left + 20)) <= 5'000'000);
+}
+
+TEST_CASE("a trace's state goes on with the calls of a handler") {
+  struct relay final : lab::AideService {
+    explicit relay(client<lab::Bench> to) : bench(std::move(to)) {}
+    task<> urgent(context& ctx, UrgentParams::Reader, UrgentResults::Builder results) override {
+      const auto told = co_await bench.about(ctx, "tracestate");
+      results.setFacts(told.value().getFacts());
+    }
+    client<lab::Bench> bench;
+  };
+  counter it;
+  it.served.host<relay>({.as = "lab.Relay"}, it.served.client<lab::Bench>());
+  const auto said =
+      http::get(*it.served.gateway_address(), "/lab.Relay/urgent",
+                {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});
+  CHECK_MESSAGE(said.body.find(R"("metadata": "a=1")") != std::string::npos, said.body);
 }
 
 TEST_CASE_FIXTURE(counter, "errors say what to do, with the Connect protocol's codes") {

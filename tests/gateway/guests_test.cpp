@@ -2,12 +2,15 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <string>
 
 #include <doctest/doctest.h>
 
+#include <troupe/crypto/authority.hpp>
 #include <troupe/gateway/tokens.hpp>
 
 #include "gateway/http.hpp"
@@ -119,29 +122,34 @@ TEST_CASE_FIXTURE(guarded,
   CHECK(echo({"Authorization: Bearer 0123456789abcdef-new"}).status == 200);
 }
 
-TEST_CASE("beyond this machine a gateway speaks TLS, and answers nobody whom it does not know") {
-  if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") != 0) {
+namespace {
+
+/// A gateway for all addresses of this machine, and curl.
+struct open_gateway {
+  static bool can_be_tried() {
+    if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") == 0) return true;
     MESSAGE("skipped: curl is not installed; ./tools/test --all does it");
-    return;
+    return false;
   }
-  const scratch_folder here;
-  const auto folder = here.path().string();
-  REQUIRE(std::system(
-              ("cd " + folder +
-               " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "
-               "-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key -out root 2> /dev/null "
-               "&& cat key root > both")
-                  .c_str()) == 0);
-  auto options = lab::options_of("open");
-  options.gateway.listen = "0.0.0.0:0";
-  options.gateway.certificate = folder + "/both";
-  CHECK_THROWS_WITH(node{options}, doctest::Contains("gateway.certificate and gateway.tokens are needed"));
-  options.gateway.tokens = here.write("tokens", token_lines).string();
-  node served(options);
-  lab::host_bench(served, std::make_shared<lab::notes>());
-  served.ready();
-  const auto curl = [&](const std::string& path, const std::string& more) {
-    const auto port = std::to_string(served.gateway_address()->port);
+
+  open_gateway() {
+    REQUIRE(
+        std::system(
+            ("cd " + folder +
+             " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "
+             "-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key -out root 2> /dev/null "
+             "&& cat key root > both")
+                .c_str()) == 0);
+    options.gateway.listen = "0.0.0.0:0";
+    options.gateway.certificate = folder + "/both";
+  }
+  void start() {
+    lab::host_bench(served.emplace(options), std::make_shared<lab::notes>());
+    served->ready();
+  }
+  /// The body and the status.
+  std::string curl(const std::string& path, const std::string& more) const {
+    const auto port = std::to_string(served->gateway_address()->port);
     const auto line = "curl -s --cacert " + folder + "/root -w '%{http_code}' " + more +
                       " https://localhost:" + port + path;
     FILE* const made = ::popen(line.c_str(), "r");
@@ -149,13 +157,54 @@ TEST_CASE("beyond this machine a gateway speaks TLS, and answers nobody whom it 
     char said[512] = {};
     (void)std::fread(said, 1, sizeof said - 1, made);
     (void)::pclose(made);
-    return std::string(said);
+    return said;
+  }
+  std::string post(const std::string& path, const std::string& more) const {
+    return curl(path, R"(-H 'Content-Type: application/json' -d '{"text": "hi"}' )" + more);
+  }
+
+  const scratch_folder here;
+  const std::string folder = here.path().string();
+  node_options options = lab::options_of("open");
+  std::optional<node> served;
+};
+
+}  // namespace
+
+TEST_CASE("beyond this machine a gateway speaks TLS, and answers nobody whom it does not know") {
+  if (!open_gateway::can_be_tried()) return;
+  open_gateway it;
+  CHECK_THROWS_WITH(node{it.options}, doctest::Contains("gateway.certificate and gateway.tokens are needed"));
+  it.options.gateway.tokens = it.here.write("tokens", token_lines).string();
+  it.start();
+  CHECK(it.post("/lab.Bench/echo", "-H '" + web + "'") == R"({"text": "hi", "node": "open"}200)");
+  CHECK(it.post("/lab.Bench/echo", "").ends_with("401"));
+  CHECK(it.curl("/api/members", "").ends_with("401"));
+  CHECK(it.curl("/metrics", "").ends_with("401"));
+  CHECK(it.curl("/live", "").ends_with("200"));
+  CHECK(http::get(*it.served->gateway_address(), "/live").status == 0);
+}
+
+TEST_CASE("a certificate of the right authority tells a gateway who calls") {
+  if (!open_gateway::can_be_tried()) return;
+  open_gateway it;
+  const auto now = std::time(nullptr);
+  const auto authority = crypto::make_authority("shop", 1h, now);
+  const auto showing = [&](const std::string& kind, const std::string& by) {
+    return "--cert " +
+           it.here.write("shown", crypto::issue(by, {"shop", kind, "ann"}, 1h, now).value()).string() + " ";
   };
-  const std::string call = "-H 'Content-Type: application/json' -d '{\"text\": \"hi\"}' ";
-  CHECK(curl("/lab.Bench/echo", call + "-H '" + web + "'") == R"({"text": "hi", "node": "open"}200)");
-  CHECK(curl("/lab.Bench/echo", call).ends_with("401"));
-  CHECK(curl("/api/members", "").ends_with("401"));
-  CHECK(curl("/metrics", "").ends_with("401"));
-  CHECK(curl("/live", "").ends_with("200"));
-  CHECK(http::get({served.gateway_address()->address, served.gateway_address()->port}, "/live").status == 0);
+  it.options.gateway.client_authority = it.here.write("roots", crypto::roots_in(authority)).string();
+  it.start();
+  CHECK(it.post("/lab.Bench/echo", showing("client", authority)).ends_with("200"));
+  // The second connection would resume the first one's session.
+  CHECK(it.curl("/live?[1-2]", showing("client", authority) + "-H 'Connection: close'") ==
+        R"({"status":"live"}200{"status":"live"}200)");
+  CHECK(it.post("/lab.Bench/echo", "") == "000");
+  CHECK(it.post("/lab.Bench/echo", showing("client", crypto::make_authority("shop", 1h, now))) == "000");
+  CHECK(it.post("/lab.Bench/echo", showing("node", authority)).ends_with("401"));
+  CHECK(it.post("/api/drain", showing("client", authority)).ends_with("403"));
+  CHECK(it.post("/api/drain", showing("operator", authority) + "-H 'Origin: https://evil.example'")
+            .ends_with("403"));
+  CHECK(it.post("/api/drain", showing("operator", authority)).ends_with("200"));
 }

@@ -1,6 +1,7 @@
 // What strangers send to the gateway's port: it refuses, stays within its bounds, and others are served.
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -13,7 +14,7 @@ using namespace troupe;
 namespace {
 
 struct besieged {
-  besieged() { lab::host_bench(served, std::make_shared<lab::notes>()); }
+  besieged() { lab::host_bench(served, told); }
   const endpoint& at() const { return *served.gateway_address(); }
   bool serves() const { return http::post(at(), "/lab.Bench/echo", R"({"text":"x"})").status == 200; }
 
@@ -23,8 +24,12 @@ struct besieged {
     options.gateway.body_max = 10'000;
     options.gateway.body_within = std::chrono::milliseconds(200);
     options.gateway.connections_max = 20;
+    options.gateway.calls_max = 2;
+    options.gateway.header_max = 2000;
+    options.gateway.header_within = std::chrono::seconds(2);
     return options;
   }
+  std::shared_ptr<lab::notes> told = std::make_shared<lab::notes>();
   node served{bounded()};
 };
 
@@ -64,8 +69,8 @@ TEST_CASE_FIXTURE(besieged, "JSON that is too deep, too large or none is refused
   CHECK(post(deep) == 400);
   CHECK(post(deep + "{}" + std::string(900, '}')) == 400);
   CHECK(post(std::string(9'000, '[')) == 400);
-  CHECK(post("{\"tree\": \"\xff\xfe\"}") == 400);
-  CHECK(post(R"({"tree": 1e400})") == 400);
+  CHECK(http::post(at(), "/lab.Bench/echo", "{\"text\": \"\xff\xfe\"}").status == 400);
+  CHECK(http::post(at(), "/lab.Bench/bulk", R"({"bytes": 1e400})").status == 400);
   CHECK(post(std::string(20'000, ' ')) == 413);
   CHECK(serves());
 }
@@ -86,5 +91,30 @@ TEST_CASE_FIXTURE(besieged, "connections beyond the bound are closed, and room c
     for (int i = 0; i < 40; ++i) idle.push_back(std::make_unique<http::connection>(at()));
     CHECK(idle.back()->read_all().empty());
   }
+  CHECK(lab::eventually([&] { return serves(); }));
+}
+
+TEST_CASE_FIXTURE(besieged,
+                  "headers that are too long or drip for ever are refused, and others are served meanwhile") {
+  CHECK(http::get(at(), "/live", {"X: " + std::string(2000, 'x')}).status == 431);
+  http::connection slow(at());
+  slow.send(beginning);
+  const std::jthread dripping([&](const std::stop_token& over) {
+    for (; !over.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(50))) slow.send("x");
+  });
+  CHECK(serves());
+  const auto began = std::chrono::steady_clock::now();
+  CHECK(slow.read_all().empty());
+  CHECK(std::chrono::steady_clock::now() - began < std::chrono::seconds(14));  // it was closed, by this limit
+}
+
+TEST_CASE_FIXTURE(besieged,
+                  "calls beyond the bound are refused unexecuted, and health is told all the same") {
+  http::connection one(at()), other(at());
+  for (auto* each : {&one, &other}) each->send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  REQUIRE(lab::eventually([&] { return told->executed == 2; }));
+  CHECK(http::get(at(), "/lab.Bench/echo").status == 429);
+  CHECK(http::get(at(), "/live").status == 200);
+  told->release = true;
   CHECK(lab::eventually([&] { return serves(); }));
 }

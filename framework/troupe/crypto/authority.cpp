@@ -62,8 +62,8 @@ certificate sign(const private_key& of, const std::string& name, lifetime valid,
   auto& it = *made;
   auto& by = issuer ? *issuer : it;
   auto* const subject = X509_get_subject_name(&it);
-  // People read it, and X.509 gives it 64 characters. Who it is stands in the SAN.
-  const auto shown = name.substr(0, 64);
+  // People and gateways read it; links, the SAN. X.509 gives it 64 characters: what is cut is nobody's name.
+  const auto shown = name.size() <= 64 ? name : name.substr(0, 60) + " ...";
   const auto* const common_name = reinterpret_cast<const unsigned char*>(shown.c_str());
   TROUPE_INVARIANT(X509_set_version(&it, 2) == 1 &&
                    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, common_name, -1, -1, 0) == 1 &&
@@ -127,7 +127,7 @@ result<std::string> issue(std::string_view authority, const principal& who, dura
   lasting.ends = std::min(lasting.ends, root_ends);
   const auto key = make_key();
   const auto name = "URI:" + to_string(who);
-  const auto own = sign(key, who.name, lasting, *root, signer,
+  const auto own = sign(key, who.kind + ":" + who.name, lasting, *root, signer,
                         {{NID_basic_constraints, "critical,CA:FALSE"},
                          {NID_key_usage, "critical,digitalSignature"},
                          {NID_ext_key_usage, "serverAuth,clientAuth"},

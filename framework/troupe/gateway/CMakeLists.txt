@@ -20,6 +20,7 @@ troupe_add_room(gateway
     gathered_writes.cpp
     guests.cpp
     http_call.cpp
+    http_protocol.cpp
     http_service.cpp
     inspection.cpp
     interfaces.cpp

@@ -24,7 +24,7 @@ class entrance final : private kj::TaskSet::ErrorHandler {
             [this](kj::Own<kj::AsyncIoStream> connection) -> kj::Promise<void> {
               if (count_ < most_) {
                 ++count_;
-                open_.add(spoken_->serve(kj::mv(connection)).attach(kj::defer([this] { --count_; })));
+                open_.add(spoken_->serve(kj::mv(connection), "").attach(kj::defer([this] { --count_; })));
               }
               return kj::READY_NOW;
             },

@@ -30,16 +30,20 @@ bool gathered_writes::hold(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> piec
   for (const auto& piece : pieces) held_.addAll(piece);
   if (state_ == state::empty) {
     state_ = state::held;
-    left_ = kj::evalLast([this] { return leave(); }).fork();
+    end_of_turn_ = kj::evalLast([this] { flush(); }).eagerlyEvaluate(nullptr);
   }
   return true;
 }
 
-kj::Promise<void> gathered_writes::leave() {
+void gathered_writes::flush() {
+  if (state_ != state::held) return;
   state_ = state::leaving;
-  auto bytes = held_.releaseAsArray();
-  auto done = under_->write(bytes.begin(), bytes.size());
-  return done.attach(kj::mv(bytes)).then([this] { state_ = state::empty; });
+  left_ = kj::evalNow([this] { return under_->write(held_.begin(), held_.size()); })
+              .then([this] {
+                held_.clear();
+                state_ = state::empty;
+              })
+              .fork();
 }
 
 }  // namespace troupe::gateway

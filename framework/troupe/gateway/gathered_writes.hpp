@@ -11,7 +11,7 @@
 
 namespace troupe::gateway {
 
-class gathered_writes final : public kj::AsyncIoStream {
+class gathered_writes : public kj::AsyncIoStream {
  public:
   explicit gathered_writes(kj::Own<kj::AsyncIoStream> under) : under_(kj::mv(under)) {}
 
@@ -26,20 +26,25 @@ class gathered_writes final : public kj::AsyncIoStream {
   void abortRead() override { under_->abortRead(); }
   kj::Maybe<int> getFd() const override { return under_->getFd(); }
 
+  /// What is held leaves now.
+  void flush();
   /// When all has left that was written.
-  kj::Promise<void> flushed() { return left_.addBranch(); }
+  kj::Promise<void> flushed() {
+    flush();
+    return left_.addBranch();
+  }
 
  private:
   enum class state { empty, held, leaving };
 
   /// Whether they leave at the end of this turn.
   bool hold(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces);
-  kj::Promise<void> leave();
 
   kj::Own<kj::AsyncIoStream> under_;
   kj::Vector<kj::byte> held_;
   state state_ = state::empty;
   kj::ForkedPromise<void> left_ = kj::Promise<void>(kj::READY_NOW).fork();
+  kj::Promise<void> end_of_turn_ = nullptr;
 };
 
 }  // namespace troupe::gateway

@@ -29,9 +29,14 @@ void guests::read_again() {
   known_ = std::move(*read);
 }
 
-result<std::string> guests::identify(std::string_view shown) {
+result<std::string> guests::identify(std::string_view shown, std::string_view certified) {
   read_again();
   constexpr std::string_view scheme = "Bearer ";
+  if (shown.empty() && is_caller(certified)) return std::string(certified);
+  if (shown.empty() && !certified.empty())
+    return error{code::unauthenticated,
+                 "the common name of this certificate is '" + std::string(certified) +
+                     "': it must be client:NAME or operator:NAME, as by troupe certs issue --kind"};
   if (shown.empty() && others_ == strangers::welcome) return std::string();
   if (!shown.starts_with(scheme))
     return error{code::unauthenticated,

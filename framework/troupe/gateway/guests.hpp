@@ -1,5 +1,5 @@
-// Who somebody at the door is, and what he may call: those who show a token, by the rules that hold on links
-// for whoever shows a certificate with that name.
+// Who somebody at the door is, and what he may call: those who show a token or a certificate, by the rules
+// that hold on links for whoever shows a certificate with that name.
 #pragma once
 
 #include <map>
@@ -26,8 +26,9 @@ class guests {
   /// where it cannot be used.
   guests(const own_node& node, kj::Timer& timer, const std::string& file, strangers others);
 
-  /// Of the header Authorization: "client:web"; empty: a stranger who is welcome. Errors: unauthenticated.
-  result<std::string> identify(std::string_view shown);
+  /// By the header Authorization, else by the name in a certificate: "client:web"; empty: a stranger who is
+  /// welcome. Errors: unauthenticated.
+  result<std::string> identify(std::string_view shown, std::string_view certified);
   /// Nothing, or why he may not. Asked once for each of them in ten seconds.
   kj::Promise<std::optional<error>> refusal_of(const std::string& who, const std::string& service,
                                                const std::string& method);

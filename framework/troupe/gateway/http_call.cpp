@@ -20,7 +20,7 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::size_t first_piece = 4096;
+constexpr std::size_t first_piece = 512;
 
 enum class reading : std::uint8_t { done, too_long, too_slow };
 
@@ -41,21 +41,26 @@ kj::Promise<reading> read_all(kj::AsyncInputStream& from, std::string& into, std
 }  // namespace
 
 kj::Promise<void> http_call::run() {
-  return in_.known.find(asked_.service).then([this](found_interface found) -> kj::Promise<void> {
-    if (!found) return to_.say(refusal(found.error()));
-    interface_ = *std::move(found);
-    if (const auto problem = choose_method()) return to_.say(*problem);
-    if (asked_.who.empty()) return answer();
-    return in_.callers.refusal_of(asked_.who, asked_.service, asked_.method)
-        .then([this](const std::optional<error>& why) { return why ? to_.say(refusal(*why)) : answer(); });
+  if (auto known = in_.known.current(asked_.service)) return admit(std::move(known));
+  return in_.known.find(asked_.service).then([this](const found_interface& found) {
+    return found ? admit(*found) : to_.say(refusal(found.error()));
   });
+}
+
+kj::Promise<void> http_call::admit(interface_ptr of) {
+  interface_ = std::move(of);
+  if (const auto problem = choose_method()) return to_.say(*problem);
+  if (asked_.who.empty()) return answer();
+  return in_.callers.refusal_of(asked_.who, asked_.service, asked_.method)
+      .then([this](const std::optional<error>& why) { return why ? to_.say(refusal(*why)) : answer(); });
 }
 
 kj::Promise<void> http_call::answer() {
   if (method_->sent) return upload();
   return read_body().then([this](const std::optional<reply>& problem) -> kj::Promise<void> {
     if (problem) return to_.say(*problem);
-    capnp::MallocMessageBuilder message;
+    std::array<capnp::word, first_piece / sizeof(capnp::word)> scratch{};
+    capnp::MallocMessageBuilder message(kj::arrayPtr(scratch.data(), scratch.size()));
     const auto params = message.initRoot<capnp::DynamicStruct>(method_->params);
     if (const auto filled = fill(params); !filled) return to_.say(refusal(filled.error()));
     return method_->item ? stream(params.asReader()) : call(params.asReader());
@@ -97,10 +102,14 @@ kj::Promise<std::optional<reply>> http_call::read_body() {
     text_ = std::move(asked_.message);
     return std::optional<reply>();
   }
+  if (!asked_.message.empty())
+    return std::optional(
+        refusal(error{code::invalid_argument, "the parameters of this POST are its body, not ?message="}));
   const auto within = in_.how.body_within;
   auto too_late =
       in_.timer.afterDelay(to_micros(within) * kj::MICROSECONDS).then([] { return reading::too_slow; });
-  return read_all(body_, text_, in_.how.body_max)
+  const bool fits = body_.tryGetLength().orDefault(0) <= in_.how.body_max;
+  return (fits ? read_all(body_, text_, in_.how.body_max) : reading::too_long)
       .exclusiveJoin(kj::mv(too_late))
       .then([this, within](reading how) -> std::optional<reply> {
         if (how == reading::too_long)
@@ -127,7 +136,8 @@ result<void> http_call::fill(capnp::DynamicStruct::Builder params) const {
 
 template <class Call>
 Call http_call::prepared(Call made) const {
-  if (asked_.timeout > duration::zero()) made = std::move(made).within(asked_.timeout);
+  if (asked_.timeout > duration::zero())
+    made = std::move(made).within(std::min(asked_.timeout, in_.how.timeout_max));
   if (asked_.trace) made = std::move(made).traced(asked_.trace);
   for (const auto& [key, value] : asked_.metadata) made = std::move(made).with(key, value);
   return made;

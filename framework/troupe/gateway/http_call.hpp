@@ -40,6 +40,7 @@ class http_call {
   kj::Promise<void> run();
 
  private:
+  kj::Promise<void> admit(interface_ptr of);
   kj::Promise<void> answer();
   std::optional<reply> choose_method();
   /// What is wrong with its type, if anything.

@@ -8,14 +8,32 @@
 
 namespace troupe::gateway {
 
-responder http_service::answering(Response& to, const kj::HttpHeaders& headers) const {
-  std::string origin(header(headers, names_.origin));
-  const auto& allowed = in_.how.origins;
-  if (std::find(allowed.begin(), allowed.end(), origin) == allowed.end()) origin.clear();
-  return {to, table_, names_, std::move(origin)};
+bool http_service::allows(std::string_view origin) const {
+  return std::find(in_.how.origins.begin(), in_.how.origins.end(), origin) != in_.how.origins.end();
 }
 
-std::optional<reply> http_service::refusal_of(const kj::HttpHeaders& headers) const {
+responder http_service::answering(Response& to, const kj::HttpHeaders& headers) const {
+  const auto origin = header(headers, names_.origin);
+  return {to, table_, names_, std::string(allows(origin) ? origin : "")};
+}
+
+result<std::string> http_service::identify(const kj::HttpHeaders& headers, std::string_view certified) {
+  // A browser shows its certificate for any site's form.
+  if (const auto origin = header(headers, names_.origin);
+      !certified.empty() && !origin.empty() && !allows(origin) &&
+      origin != "https://" + std::string(header(headers, kj::HttpHeaderId::HOST)))
+    return error{code::permission_denied,
+                 "pages of " + std::string(origin) + " may not call: see gateway.origins"};
+  return in_.callers.identify(header(headers, names_.authorization), certified);
+}
+
+std::optional<reply> http_service::refusal_of(kj::StringPtr url, const kj::HttpHeaders& headers) const {
+  auto bytes = url.size();
+  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) { bytes += name.size() + value.size(); });
+  if (bytes > in_.how.header_max)
+    return refusal(431, {code::resource_exhausted, "URL and headers have more than " +
+                                                       std::to_string(in_.how.header_max) +
+                                                       " bytes (gateway.header_max)"});
   // Whom TLS has brought here by another name knows that.
   if (what_ == offers::monitoring || !in_.how.certificate.empty()) return std::nullopt;
   const std::string host(header(headers, kj::HttpHeaderId::HOST));
@@ -26,7 +44,7 @@ std::optional<reply> http_service::refusal_of(const kj::HttpHeaders& headers) co
 
 kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
                                         const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-                                        Response& to) {
+                                        std::string_view certified, Response& to) {
   auto answer = answering(to, headers);
   // A proxy before this one may have believed the other length, and the rest would be somebody's next
   // request.
@@ -36,30 +54,32 @@ kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
         .say(refusal(
             error{code::invalid_argument, "a request has a Content-Length or a Transfer-Encoding, not both"}))
         .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "a request of two lengths"); });
-  if (const auto why = refusal_of(headers)) return answer.say(*why);
+  if (const auto why = refusal_of(url, headers)) return answer.say(*why);
   if (verb == kj::HttpMethod::OPTIONS) return answer.allow_call();
+  const std::string_view path(url.begin(), url.findFirst('?').orDefault(url.size()));
   // Health and the page are for everybody who comes this far.
-  if (what_ == offers::monitoring || url != "/metrics")
-    KJ_IF_MAYBE (told, monitors_.answer(url, answer)) return kj::mv(*told);
+  if (what_ == offers::monitoring || path != "/metrics")
+    KJ_IF_MAYBE (told, monitors_.answer(path, answer)) return kj::mv(*told);
   if (what_ == offers::monitoring)
     return answer.say(refusal(error{code::not_found, "here are /metrics, /live, /ready and /ready/SERVICE"}));
-  KJ_IF_MAYBE (shown, show_page(verb, url, answer)) return kj::mv(*shown);
-  const auto who = in_.callers.identify(header(headers, names_.authorization));
+  KJ_IF_MAYBE (shown, show_page(verb, path, answer)) return kj::mv(*shown);
+  const auto who = identify(headers, certified);
   if (!who) return answer.say(refusal(who.error()));
-  KJ_IF_MAYBE (told, monitors_.answer(url, answer)) return kj::mv(*told);
+  KJ_IF_MAYBE (told, monitors_.answer(path, answer)) return kj::mv(*told);
   KJ_IF_MAYBE (told, nodes_.answer(verb, url, *who, form_wanted(headers, names_), answer))
     return kj::mv(*told);
-  if (url == "/openapi.json")
+  if (path == "/openapi.json")
     return in_.known.all().then([answer](const std::vector<interface_ptr>& services) {
       return answer.say({200, openapi_of(services)});
     });
   auto asked = read_request(verb, url, headers, names_);
   if (const auto* const instead = std::get_if<reply>(&asked)) return answer.say(*instead);
+  if (const auto full = unanswered_.refusal()) return answer.say(refusal(*full));
   auto& made = std::get<gateway::request>(asked);
   made.who = *who;
   auto call = kj::heap<http_call>(in_, std::move(made), body, std::move(answer));
   auto done = call->run();
-  return done.attach(kj::mv(call));
+  return done.attach(kj::mv(call), unanswered_.count());
 }
 
 kj::Promise<void> http_service::handleClientProtocolError(kj::HttpHeaders::ProtocolError what, Response& to) {

@@ -13,17 +13,22 @@
 #include <troupe/gateway/offers.hpp>
 #include <troupe/gateway/request.hpp>
 #include <troupe/gateway/responder.hpp>
+#include <troupe/gateway/unanswered_calls.hpp>
 
 namespace troupe::gateway {
 
-class http_service final : public kj::HttpService, public kj::HttpServerErrorHandler {
+class http_service final : public kj::HttpServerErrorHandler {
  public:
+  using Response = kj::HttpService::Response;
+
   http_service(offers what, http_call::surroundings in, monitor& monitors, inspection& nodes,
                const kj::HttpHeaderTable& table, const header_names& names)
       : what_(what), in_(in), monitors_(monitors), nodes_(nodes), table_(table), names_(names) {}
 
+  const header_names& names() const { return names_; }
+  /// As of a kj::HttpService. `certified`: as protocol::serve has it.
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& body, Response& to) override;
+                            kj::AsyncInputStream& body, std::string_view certified, Response& to);
 
   kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError what, Response& to) override;
   kj::Promise<void> handleApplicationError(kj::Exception what, kj::Maybe<Response&> to) override;
@@ -31,7 +36,9 @@ class http_service final : public kj::HttpService, public kj::HttpServerErrorHan
  private:
   responder answering(Response& to, const kj::HttpHeaders& headers) const;
   /// Why the request is not looked at, if so.
-  std::optional<reply> refusal_of(const kj::HttpHeaders& headers) const;
+  std::optional<reply> refusal_of(kj::StringPtr url, const kj::HttpHeaders& headers) const;
+  bool allows(std::string_view origin) const;
+  result<std::string> identify(const kj::HttpHeaders& headers, std::string_view certified);
 
   const offers what_;
   http_call::surroundings in_;
@@ -39,6 +46,7 @@ class http_service final : public kj::HttpService, public kj::HttpServerErrorHan
   inspection& nodes_;
   const kj::HttpHeaderTable& table_;
   const header_names& names_;
+  unanswered_calls unanswered_{in_.how.calls_max};
 };
 
 }  // namespace troupe::gateway

@@ -1,5 +1,6 @@
 // What services offer, kept while it is used: the first call of a service asks a node that serves it, and
-// those that follow find it here. It is asked for anew in the background, as a newer release may offer more.
+// those that follow find it here. It is asked for anew when members have changed, as a newer release may
+// offer more; and it outlives its last replica, so that the router judges and counts the calls of an outage.
 #pragma once
 
 #include <map>
@@ -19,6 +20,8 @@ class interfaces final : private kj::TaskSet::ErrorHandler {
   interfaces(const own_node& node, kj::Timer& timer)
       : node_(node), timer_(timer), begun_(timer.now()), asking_(*this) {}
 
+  /// Null where `find` would have to ask.
+  interface_ptr current(const std::string& service) const;
   kj::Promise<found_interface> find(const std::string& service);
   /// Of what is served now.
   kj::Promise<std::vector<std::string>> names();
@@ -29,6 +32,7 @@ class interfaces final : private kj::TaskSet::ErrorHandler {
   struct entry {
     interface_ptr known;
     kj::TimePoint asked;
+    std::uint64_t changes = 0;  // of members, by then
   };
 
   kj::Promise<found_interface> ask(const std::string& service);
@@ -37,7 +41,7 @@ class interfaces final : private kj::TaskSet::ErrorHandler {
   const own_node& node_;
   kj::Timer& timer_;
   const kj::TimePoint begun_;
-  std::map<std::string, entry> known_;  // only of services that are there
+  std::map<std::string, entry> known_;  // only of services that have been there
   kj::TaskSet asking_;
 };
 

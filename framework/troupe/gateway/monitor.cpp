@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <string>
 
 #include <troupe/gateway/monitor.hpp>
@@ -15,11 +16,12 @@ reply health(const result<void>& found) {
 
 }  // namespace
 
-kj::Maybe<kj::Promise<void>> monitor::answer(kj::StringPtr url, const responder& to) {
-  if (url == "/live") return to.say({200, R"({"status":"live"})"});
-  if (url == "/ready") return say_ready(to);
-  if (url.startsWith("/ready/")) return say_ready(url.slice(7).cStr(), to);
-  if (url == "/metrics") return say_metrics(to);
+kj::Maybe<kj::Promise<void>> monitor::answer(std::string_view path, const responder& to) {
+  if (path == "/live") return to.say({200, R"({"status":"live"})"});
+  if (path == "/ready") return say_ready(to);
+  for (const std::string_view folder : {"/ready/", "/live/"})
+    if (path.starts_with(folder)) return say_ready(std::string(path.substr(folder.size())), to);
+  if (path == "/metrics") return say_metrics(to);
   return nullptr;
 }
 
@@ -29,8 +31,9 @@ kj::Promise<void> monitor::say_ready(const responder& to) {
 }
 
 kj::Promise<void> monitor::say_ready(const std::string& service, const responder& to) {
-  return known_.find(service).then([to](const found_interface& found) {
-    return to.say(health(found ? result<void>() : result<void>(found.error())));
+  return known_.names().then([service, to](const std::vector<std::string>& served) {
+    if (std::binary_search(served.begin(), served.end(), service)) return to.say(health({}));
+    return to.say(health(error{code::unavailable, "nobody who is alive serves '" + service + "'"}));
   });
 }
 

@@ -2,13 +2,14 @@
 //
 //   GET /live               200 as long as the gateway answers
 //   GET /ready              200 while this node is a ready member of its cluster, or sees it
-//   GET /ready/shop.Cart    200 while somebody serves that
+//   GET /ready/shop.Cart    200 while somebody who is alive serves that; /live/shop.Cart, too
 //   GET /metrics            what it has counted, in Prometheus's text format
 #pragma once
 
+#include <string_view>
+
 #include <kj/async.h>
 #include <kj/common.h>
-#include <kj/string.h>
 
 #include <troupe/gateway/interfaces.hpp>
 #include <troupe/gateway/own_node.hpp>
@@ -21,8 +22,8 @@ class monitor {
   /// Both outlive it.
   monitor(const own_node& node, interfaces& known) : node_(node), known_(known) {}
 
-  /// Nothing where `url` is none of these.
-  kj::Maybe<kj::Promise<void>> answer(kj::StringPtr url, const responder& to);
+  /// Nothing where `path` is none of these.
+  kj::Maybe<kj::Promise<void>> answer(std::string_view path, const responder& to);
 
  private:
   kj::Promise<void> say_ready(const responder& to);

@@ -12,7 +12,7 @@ constexpr std::array all_options = {
     option_of<&options::listen>(
         "listen", anything_goes(),
         "Where HTTP is answered, ADDRESS:PORT; port 0 picks a free one, empty is nowhere. Beyond loopback it "
-        "takes a certificate and tokens."),
+        "takes a certificate, and tokens or a client_authority."),
     option_of<&options::rpc>(
         "rpc", anything_goes(),
         "Where Cap'n Proto's own RPC is answered (idl/troupe/gateway.capnp), ADDRESS:PORT of "
@@ -25,6 +25,10 @@ constexpr std::array all_options = {
         "tokens", anything_goes(),
         "The file that says whose token is whose, a line each: client:web TOKEN, or operator:ann TOKEN. Read "
         "again when it changes."),
+    option_of<&options::client_authority>(
+        "client_authority", anything_goes(),
+        "The file with the roots, in PEM, of the certificates that all callers by HTTPS have to show; empty: "
+        "none is asked for. Read again when it changes."),
     option_of<&options::hosts>(
         "hosts", anything_goes(),
         "Names by which it may be called besides localhost: those that a proxy before it "
@@ -33,10 +37,19 @@ constexpr std::array all_options = {
                                  "Whose pages may call it from a browser, such as https://shop.example."),
     option_of<&options::connections_max>("connections_max", between(1, 100'000),
                                          "Connections at once; one more is closed at once."),
+    option_of<&options::calls_max>("calls_max", between(1, 1'000'000),
+                                   "Calls under way at each port, streams among them; one more is refused."),
+    option_of<&options::header_max>("header_max", between(1 << 10, 60 << 10).in("bytes"),
+                                    "A request whose URL and headers have more than this is refused."),
+    option_of<&options::header_within>(
+        "header_within", between(10ms, 1h),
+        "A connection whose request's headers have not come by then is closed."),
     option_of<&options::body_max>("body_max", between(1 << 10, 512 << 20).in("bytes"),
                                   "A request with more than this is refused."),
     option_of<&options::body_within>("body_within", between(10ms, 1h),
                                      "A request whose body has not come by then is refused."),
+    option_of<&options::timeout_max>("timeout_max", between(1ms, 24h),
+                                     "A caller who asks for more time by Connect-Timeout-Ms gets this."),
 };
 static_assert(covers<options>(all_options, 2));  // metrics and traces are among the node's
 
@@ -46,17 +59,19 @@ option_list<options> options::list() { return {"gateway", all_options}; }
 
 result<void> options::validate() const {
   if (auto sound = list().check(*this); !sound) return sound;
-  const bool knows_callers = !certificate.empty() && !tokens.empty();
+  if (!listen.empty() && certificate.empty() && !client_authority.empty())
+    return option_error("gateway.certificate", "empty", "a file where there is a gateway.client_authority");
+  const bool knows_callers = !certificate.empty() && !(tokens.empty() && client_authority.empty());
   for (const auto& [name, where, may_be_open] :
        {std::tuple("gateway.listen", &listen, knows_callers), std::tuple("gateway.rpc", &rpc, false)}) {
     if (where->empty()) continue;
     if (const auto read = parse_endpoint(*where); !read || !(read->is_loopback() || may_be_open))
-      return option_error(
-          name, "'" + *where + "'",
-          std::string("a loopback address with a port, such as 127.0.0.1:8080") +
-              (where == &listen ? "; beyond it gateway.certificate and gateway.tokens are needed, so "
-                                  "that nobody reads along and it is known who calls"
-                                : ": it asks nobody who he is"));
+      return option_error(name, "'" + *where + "'",
+                          std::string("a loopback address with a port, such as 127.0.0.1:8080") +
+                              (where == &listen ? "; beyond it gateway.certificate and gateway.tokens are "
+                                                  "needed (or gateway.client_authority), so "
+                                                  "that nobody reads along and it is known who calls"
+                                                : ": it asks nobody who he is"));
   }
   return {};
 }

@@ -18,13 +18,18 @@ struct options {
   std::string metrics;
   /// The base URL of a collector of traces: the node's plain option `traces`. Empty: none.
   std::string traces;
-  std::string certificate;  // of HTTP: a file; empty: it is plain
-  std::string tokens;       // a file: see tokens.hpp
+  std::string certificate;       // of HTTP: a file; empty: it is plain
+  std::string tokens;            // a file: see tokens.hpp
+  std::string client_authority;  // a file: see tls_protocol.hpp
   std::vector<std::string> hosts;
   std::vector<std::string> origins;
   std::size_t connections_max = 1'000;
+  std::size_t calls_max = 1'000;
+  std::size_t header_max = 32u << 10;
+  duration header_within = std::chrono::seconds(15);
   std::size_t body_max = 4u << 20;
   duration body_within = std::chrono::seconds(30);
+  duration timeout_max = std::chrono::hours(24);
 
   static option_list<options> list();
   result<void> validate() const;

@@ -22,7 +22,7 @@ using found_interface = result<interface_ptr>;
 /// is; unavailable; permission_denied for what is not to be called from outside.
 using interface_finder =
     std::function<void(const std::string& service, std::function<void(found_interface)> told)>;
-/// Tells, on whatever thread, the names of what is served now.
+/// Tells, on whatever thread, the names of what is served now, in order.
 using service_list = std::function<void(std::function<void(std::vector<std::string>)> told)>;
 /// Tells, on whatever thread, that the node is ready, or why not.
 using readiness = std::function<void(std::function<void(result<void>)> told)>;
@@ -49,6 +49,7 @@ struct own_node {
   interface_finder find_interface;
   service_list services;
   member_list members;
+  std::function<std::uint64_t()> changes;  // how often those have changed
   readiness ready;
   metrics_source metrics;
   rule_book why_not;

@@ -16,9 +16,8 @@ const char* type_of(std::string_view name) {
 
 }  // namespace
 
-kj::Maybe<kj::Promise<void>> show_page(kj::HttpMethod verb, kj::StringPtr url, const responder& to) {
+kj::Maybe<kj::Promise<void>> show_page(kj::HttpMethod verb, std::string_view path, const responder& to) {
   constexpr std::string_view folder = "/page/";
-  const std::string_view path(url.begin(), url.size());
   if (path == "/favicon.ico") return to.say({204, ""});  // browsers ask, and note a 404
   if (path != "/" && !path.starts_with(folder)) return nullptr;
   const auto name = path == "/" ? "index.html" : path.substr(folder.size());

@@ -23,7 +23,7 @@ struct page_file {
 /// Made by the build, in the order of their names.
 std::span<const page_file> page_files();
 
-/// Nothing where `url` is elsewhere.
-kj::Maybe<kj::Promise<void>> show_page(kj::HttpMethod verb, kj::StringPtr url, const responder& to);
+/// Nothing where `path` is elsewhere.
+kj::Maybe<kj::Promise<void>> show_page(kj::HttpMethod verb, std::string_view path, const responder& to);
 
 }  // namespace troupe::gateway

@@ -1,6 +1,8 @@
 // What is spoken at one port.
 #pragma once
 
+#include <string>
+
 #include <kj/async-io.h>
 #include <kj/async.h>
 
@@ -13,8 +15,8 @@ class protocol {
   protocol& operator=(const protocol&) = delete;
   virtual ~protocol() noexcept(false) = default;  // as KJ's types may throw there
 
-  /// Until the connection is over.
-  virtual kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection) = 0;
+  /// Until the connection is over. `certified`: the name in the certificate that was shown on it, if any.
+  virtual kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const std::string& certified) = 0;
   /// Once what is under way has its answer.
   virtual kj::Promise<void> drain() = 0;
 };

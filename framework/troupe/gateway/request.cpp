@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <kj/compat/url.h>
+#include <kj/encoding.h>
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/gateway/request.hpp>
@@ -26,15 +27,34 @@ std::string lower(std::string_view text) {
 
 reply bad(std::string text) { return refusal(error{code::invalid_argument, std::move(text)}); }
 
+/// What is not understood is refused: the method would be called without it.
+std::optional<reply> read_query(const kj::Url& from, request& into) {
+  bool is_base64 = false;
+  for (const auto& [name, value] : from.query)
+    if (name == "message")
+      into.message = view(value);
+    else if (name == "base64")
+      is_base64 = value == "1";
+    else if (name != "connect" && !(name == "encoding" && value == "json") &&
+             !(name == "compression" && value == "identity"))
+      return bad("'" + std::string(view(name)) +
+                 "' in the URL is not understood: parameters go there as ?message=JSON");
+  if (!is_base64) return std::nullopt;
+  std::replace(into.message.begin(), into.message.end(), '-', '+');
+  std::replace(into.message.begin(), into.message.end(), '_', '/');
+  const auto bytes = kj::decodeBase64(kj::arrayPtr(into.message.c_str(), into.message.size()));
+  if (bytes.hadErrors) return bad("the message in the URL is no base64");
+  into.message.assign(bytes.begin(), bytes.end());
+  return std::nullopt;
+}
+
 std::optional<reply> read_url(kj::StringPtr url, request& into) {
   auto parsed = kj::Url::tryParse(url, kj::Url::HTTP_REQUEST);
   KJ_IF_MAYBE (where, parsed) {
     if (where->path.size() == 2) {
       into.service = where->path[0].cStr();
       into.method = where->path[1].cStr();
-      for (const auto& each : where->query)
-        if (each.name == "message") into.message = each.value.cStr();
-      return std::nullopt;
+      return read_query(*where, into);
     }
   }
   return refusal(
@@ -75,6 +95,8 @@ std::optional<reply> read_headers(const kj::HttpHeaders& headers, const header_n
   if (const auto said = header(headers, names.traceparent); !said.empty())
     // One that makes no sense is to be ignored, says W3C.
     into.trace = rpc::trace_context::parse(said).value_or(rpc::trace_context{});
+  if (const auto said = header(headers, names.tracestate); into.trace && !said.empty())
+    into.metadata.emplace_back(rpc::trace_state_key, said);
   into.form = form_wanted(headers, names);
   into.last_event = header(headers, names.last_event);
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
@@ -97,6 +119,8 @@ header_names::header_names(kj::HttpHeaderTable::Builder& table)
       authenticate(table.add("WWW-Authenticate")),
       timeout(table.add("Connect-Timeout-Ms")),
       traceparent(table.add("traceparent")),
+      tracestate(table.add("tracestate")),
+      expect(table.add("Expect")),
       accept(table.add("Accept")),
       last_event(table.add("Last-Event-ID")),
       encoding(table.add("Content-Encoding")),
@@ -113,6 +137,10 @@ header_names::header_names(kj::HttpHeaderTable::Builder& table)
 request::stream_form form_wanted(const kj::HttpHeaders& headers, const header_names& names) {
   const bool events = header(headers, names.accept).find("text/event-stream") != std::string_view::npos;
   return events ? request::stream_form::events : request::stream_form::lines;
+}
+
+bool withholds_body(const kj::HttpHeaders& headers, const header_names& names) {
+  return lower(header(headers, names.expect)) == "100-continue";
 }
 
 std::variant<request, reply> read_request(kj::HttpMethod verb, kj::StringPtr url,

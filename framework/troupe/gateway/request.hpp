@@ -32,7 +32,8 @@ namespace troupe::gateway {
 struct header_names {
   explicit header_names(kj::HttpHeaderTable::Builder& table);
 
-  kj::HttpHeaderId authorization, authenticate, timeout, traceparent, accept, last_event, encoding;
+  kj::HttpHeaderId authorization, authenticate, timeout, traceparent, tracestate, expect, accept, last_event,
+      encoding;
   kj::HttpHeaderId origin, allow_origin, allow_methods, allow_headers, max_age, vary, cache, policy, sniffing;
 };
 
@@ -60,6 +61,9 @@ struct request {
 
 /// How a stream is answered: as lines, unless whoever asks takes events.
 request::stream_form form_wanted(const kj::HttpHeaders& headers, const header_names& names);
+
+/// Whether its sender waits to be told to go on.
+bool withholds_body(const kj::HttpHeaders& headers, const header_names& names);
 
 /// The call, or what to answer instead.
 std::variant<request, reply> read_request(kj::HttpMethod verb, kj::StringPtr url,

@@ -8,7 +8,7 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::array<std::pair<unsigned, const char*>, 18> reasons = {{
+constexpr std::array<std::pair<unsigned, const char*>, 19> reasons = {{
     {200, "OK"},
     {204, "No Content"},
     {400, "Bad Request"},
@@ -22,6 +22,7 @@ constexpr std::array<std::pair<unsigned, const char*>, 18> reasons = {{
     {415, "Unsupported Media Type"},
     {421, "Misdirected Request"},
     {429, "Too Many Requests"},
+    {431, "Request Header Fields Too Large"},
     {499, "Client Closed Request"},
     {500, "Internal Server Error"},
     {501, "Not Implemented"},
@@ -62,8 +63,9 @@ kj::Promise<void> responder::allow_call() const {
   auto shown = headers();
   shown.set(names_.allow_methods, "GET, POST");
   // Those of Connect's own clients; metadata is for programs, which need not ask.
-  shown.set(names_.allow_headers,
-            "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, traceparent");
+  shown.set(
+      names_.allow_headers,
+      "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, traceparent, tracestate");
   shown.set(names_.max_age, "7200");
   to_.send(204, reason_of(204), shown, std::uint64_t{0});
   return kj::READY_NOW;

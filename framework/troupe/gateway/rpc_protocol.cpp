@@ -30,33 +30,43 @@ kj::Exception::Type type_of(code what) {
   kj::throwFatalException({type_of(what), __FILE__, __LINE__, kj::heapString(text.data(), text.size())});
 }
 
-/// A service of the cluster. Its interface is that of the time when it was asked for.
-class routed_service final : public capnp::DynamicCapability::Server {
+/// A service of the cluster, with whatever methods it has at each call.
+class routed_service final : public capnp::Capability::Server {
  public:
-  routed_service(interface_ptr what, const reflection::caller& calls, unanswered_calls& unanswered)
-      : capnp::DynamicCapability::Server(what->schema()),
-        interface_(std::move(what)),
-        calls_(calls),
-        unanswered_(unanswered) {}
+  using any_context = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
 
-  kj::Promise<void> call(capnp::InterfaceSchema::Method method,
-                         capnp::CallContext<capnp::DynamicStruct, capnp::DynamicStruct> context) override {
-    const auto* const known =
-        interface_->find(method.getContainingInterface().getProto().getId(), method.getOrdinal());
-    if (known == nullptr || known->item || known->sent)
-      raise(code::unimplemented, interface_->service() + "." + method.getProto().getName().cStr() +
-                                     " has a stream, which is not brought here");
-    using response = troupe::response<capnp::AnyPointer>;
-    return unanswered_.count(promised<response>([&](auto told) {
-                               calls_.start(*known, context.getParams()).then(std::move(told));
-                             }).then([context, known](const std::shared_ptr<response>& said) mutable {
-      if (!*said) raise(said->error().code, said->error().describe());
-      context.setResults((**said).getAs<capnp::DynamicStruct>(known->results));
-    }));
+  routed_service(std::string name, interfaces& known, const reflection::caller& calls,
+                 unanswered_calls& unanswered)
+      : name_(std::move(name)), known_(known), calls_(calls), unanswered_(unanswered) {}
+
+  DispatchCallResult dispatchCall(std::uint64_t interface_id, std::uint16_t ordinal,
+                                  any_context context) override {
+    if (const auto full = unanswered_.refusal()) raise(full->code, full->text);
+    auto answered = known_.find(name_).then([=, this](const found_interface& found) {
+      if (!found) raise(found.error().code, found.error().text);
+      const auto* const method = (*found)->find(interface_id, ordinal);
+      if (method == nullptr) raise(code::unimplemented, name_ + " has no such method");
+      return call(*method, context);
+    });
+    return {answered.attach(unanswered_.count()), false};
   }
 
  private:
-  interface_ptr interface_;
+  kj::Promise<void> call(const reflection::method_view& method, any_context context) {
+    if (method.item || method.sent)
+      raise(code::unimplemented,
+            name_ + "." + method.facts.name + " has a stream, which is not brought here");
+    using response = troupe::response<capnp::AnyPointer>;
+    const auto params = context.getParams().getAs<capnp::DynamicStruct>(method.params);
+    return promised<response>([&](auto told) { calls_.start(method, params).then(std::move(told)); })
+        .then([context](const std::shared_ptr<response>& said) mutable {
+          if (!*said) raise(said->error().code, said->error().describe());
+          context.getResults().set(**said);
+        });
+  }
+
+  const std::string name_;
+  interfaces& known_;
   const reflection::caller& calls_;
   unanswered_calls& unanswered_;
 };
@@ -71,7 +81,7 @@ class directory final : public idl::Gateway::Server {
         .then([this, context](const found_interface& found) mutable {
           if (!found) raise(found.error().code, found.error().text);
           context.getResults().setService(
-              capnp::DynamicCapability::Client(kj::heap<routed_service>(*found, node_.calls, unanswered_)));
+              kj::heap<routed_service>((*found)->service(), known_, node_.calls, unanswered_));
         });
   }
 
@@ -103,25 +113,12 @@ struct session {
 
 }  // namespace
 
-kj::Promise<void> unanswered_calls::count(kj::Promise<void> call) {
-  ++now_;
-  return call.attach(kj::defer([this] {
-    if (--now_ > 0) return;
-    KJ_IF_MAYBE (waiting, waiting_) (*waiting)->fulfill();
-  }));
-}
+rpc_protocol::rpc_protocol(const own_node& node, interfaces& known, const options& how)
+    : bytes_max_(how.body_max),
+      unanswered_(how.calls_max),
+      directory_(kj::heap<directory>(node, known, unanswered_)) {}
 
-kj::Promise<void> unanswered_calls::wait_for_none() {
-  if (now_ == 0) return kj::READY_NOW;
-  auto pair = kj::newPromiseAndFulfiller<void>();
-  waiting_ = kj::mv(pair.fulfiller);
-  return pair.promise.then([] { return kj::evalLast([] {}); });
-}
-
-rpc_protocol::rpc_protocol(const own_node& node, interfaces& known, std::size_t bytes_max)
-    : bytes_max_(bytes_max), directory_(kj::heap<directory>(node, known, unanswered_)) {}
-
-kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection) {
+kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection, const std::string&) {
   capnp::ReaderOptions limits;
   limits.traversalLimitInWords = bytes_max_ / sizeof(capnp::word);
   auto open = kj::heap<session>(kj::mv(connection), limits, directory_);

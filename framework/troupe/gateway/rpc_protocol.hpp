@@ -7,29 +7,19 @@
 #include <capnp/capability.h>
 
 #include <troupe/gateway/interfaces.hpp>
+#include <troupe/gateway/options.hpp>
 #include <troupe/gateway/own_node.hpp>
 #include <troupe/gateway/protocol.hpp>
+#include <troupe/gateway/unanswered_calls.hpp>
 
 namespace troupe::gateway {
 
-/// Calls that have no answer yet.
-class unanswered_calls {
- public:
-  kj::Promise<void> count(kj::Promise<void> call);
-  /// When there are none any more, and the last one's answer has left.
-  kj::Promise<void> wait_for_none();
-
- private:
-  std::size_t now_ = 0;
-  kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
-};
-
 class rpc_protocol final : public protocol {
  public:
-  /// `node` and `known` outlive it. A message has `bytes_max` at most.
-  rpc_protocol(const own_node& node, interfaces& known, std::size_t bytes_max);
+  /// `node` and `known` outlive it.
+  rpc_protocol(const own_node& node, interfaces& known, const options& how);
 
-  kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection) override;
+  kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const std::string& certified) override;
   kj::Promise<void> drain() override { return unanswered_.wait_for_none(); }
 
  private:

@@ -82,18 +82,19 @@ void server::run(std::vector<port> at, const std::function<void(stop_signal)>& r
   monitor monitors(node_, known);
   const auto* const reached_at = address_of(offers::calls);
   const bool is_local = reached_at == nullptr || reached_at->is_loopback();
-  guests callers(node_, timer, how_.tokens,
-                 is_local ? guests::strangers::welcome : guests::strangers::refused);
+  guests callers(
+      node_, timer, how_.tokens,
+      is_local && how_.client_authority.empty() ? guests::strangers::welcome : guests::strangers::refused);
   auto stop = kj::newPromiseAndCrossThreadFulfiller<void>();
   closing_time closing(kj::mv(stop.promise));
   inspection nodes(node_, callers, timer, closing);
   const http_call::surroundings in{how_, node_.calls, known, timer, closing, callers};
   const auto protocol_of = [&](offers what) -> kj::Own<protocol> {
-    if (what == offers::rpc) return kj::heap<rpc_protocol>(node_, known, how_.body_max);
+    if (what == offers::rpc) return kj::heap<rpc_protocol>(node_, known, how_);
     kj::Own<protocol> http = kj::heap<http_protocol>(
-        timer, *table, kj::heap<http_service>(what, in, monitors, nodes, *table, names));
+        timer, *table, how_.header_within, kj::heap<http_service>(what, in, monitors, nodes, *table, names));
     if (what != offers::calls || how_.certificate.empty()) return http;
-    return kj::heap<tls_protocol>(how_.certificate, node_, timer, kj::mv(http));
+    return kj::heap<tls_protocol>(how_, node_, timer, kj::mv(http));
   };
   kj::Vector<kj::Own<entrance>> entrances;
   for (auto& each : at)

@@ -12,13 +12,6 @@ namespace {
 constexpr std::size_t token_bytes_min = 16;
 constexpr std::size_t name_bytes_max = 128;
 
-/// "client:NAME" or "operator:NAME", as rules name them.
-bool is_caller(std::string_view who) {
-  const auto colon = who.find(':');
-  const auto kind = who.substr(0, colon);
-  return (kind == "client" || kind == "operator") && is_name(who.substr(colon + 1), name_bytes_max);
-}
-
 /// Looks at all of it, wherever it differs.
 bool is_same(std::string_view one, std::string_view other) {
   if (one.size() != other.size()) return false;
@@ -29,6 +22,13 @@ bool is_same(std::string_view one, std::string_view other) {
 }
 
 }  // namespace
+
+bool is_caller(std::string_view who) {
+  const auto colon = who.find(':');
+  const auto kind = who.substr(0, colon);
+  return colon != std::string_view::npos && (kind == "client" || kind == "operator") &&
+         is_name(who.substr(colon + 1), name_bytes_max);
+}
 
 result<tokens> tokens::parse(const std::string& text, const std::string& path) {
   tokens read;

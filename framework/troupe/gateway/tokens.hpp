@@ -14,6 +14,9 @@
 
 namespace troupe::gateway {
 
+/// "client:NAME" or "operator:NAME", as rules name them.
+bool is_caller(std::string_view who);
+
 class tokens {
  public:
   /// Errors: invalid_argument, naming `path` and the line.

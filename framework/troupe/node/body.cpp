@@ -185,6 +185,7 @@ gateway::own_node node::body::seen_by_gateway() {
                   told(std::move(there));
                 });
               },
+          .changes = [this] { return router().times_changed(); },
           .ready =
               [this](std::function<void(result<void>)> told) {
                 gossip().inspect(

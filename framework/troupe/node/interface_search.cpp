@@ -18,7 +18,13 @@ constexpr std::size_t asked_max = 3;
 
 std::string_view admin_name() { return admin::AdminService::descriptor().service; }
 
-error nobody_serves(const std::string& service, const std::vector<std::string>& known) {
+error nobody_serves(const std::string& service, const std::vector<membership::member>& all) {
+  for (const auto& one : all)
+    for (const auto& offered : one.document.services)
+      if (offered.name == service)
+        return {code::unavailable, "nobody serves '" + service + "' now: " + one.name + " is " +
+                                       std::string(to_string(one.state))};
+  const auto known = services_of(all);
   auto advice = did_you_mean(service, {known.begin(), known.end()});
   if (advice.empty())
     for (const auto& each : known) advice.append(advice.empty() ? "; there are " : ", ").append(each);
@@ -52,7 +58,7 @@ void ask_why_not(const std::shared_ptr<calling::call_port>& port, gossip::gossip
                  std::function<void(std::optional<error>)> told) {
   members.inspect([=, told = std::move(told)](const gossip::gossip_actor::report& seen) {
     const auto serving = serving_nodes(seen.members, service);
-    if (serving.empty()) return told(nobody_serves(service, services_of(seen.members)));
+    if (serving.empty()) return told(nobody_serves(service, seen.members));
     client<admin::Admin>(port)
         .mayCall(who, service, method)
         .on(serving.front())
@@ -78,7 +84,7 @@ void interface_search::begin(gossip::gossip_actor& members) {
 
 void interface_search::choose(const std::vector<membership::member>& all) {
   serving_ = serving_nodes(all, service_);
-  problem_ = nobody_serves(service_, services_of(all));
+  problem_ = nobody_serves(service_, all);
   if (serving_.size() > asked_max) serving_.resize(asked_max);
 }
 

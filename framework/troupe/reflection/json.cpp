@@ -1,3 +1,4 @@
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include <capnp/compat/json.h>
+#include <capnp/message.h>
 #include <capnp/schema.capnp.h>
 #include <kj/encoding.h>
 #include <kj/exception.h>
@@ -375,15 +377,23 @@ result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointe
 
 namespace {
 
-/// `encode` gets the codec.
-template <class Encode>
-result<std::string> encoded(bool pretty, Encode&& encode) {
-  capnp::JsonCodec codec;
-  codec.setPrettyPrint(pretty);
+struct json_writer {
+  explicit json_writer(bool pretty) {
+    codec.setPrettyPrint(pretty);
+    codec.addTypeHandler(data);
+  }
   data_as_base64 data;
-  codec.addTypeHandler(data);
+  capnp::JsonCodec codec;
+};
+
+/// `read` gives the value, and may throw kj::Exception.
+result<std::string> encoded(const json_writer& by, capnp::Type type, const auto& read) {
+  std::array<capnp::word, 64> scratch{};
+  capnp::MallocMessageBuilder message(kj::arrayPtr(scratch.data(), scratch.size()));
   try {
-    return printable_json(encode(codec).cStr());
+    const auto tree = message.getRoot<capnp::JsonValue>();
+    by.codec.encode(read(), type, tree);
+    return printable_json(by.codec.encodeRaw(tree).cStr());
   } catch (const kj::Exception& problem) {
     return error{code::data_loss, "the results cannot be written as JSON: " + wire::reason_of(problem)};
   }
@@ -392,17 +402,17 @@ result<std::string> encoded(bool pretty, Encode&& encode) {
 }  // namespace
 
 result<std::string> to_json_text(capnp::DynamicStruct::Reader results) {
-  return encoded(true, [&](const capnp::JsonCodec& codec) { return codec.encode(results); });
+  static const json_writer pretty(true);
+  return encoded(pretty, results.getSchema(), [&] { return results; });
 }
 
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type) {
-  return encoded(false, [&](const capnp::JsonCodec& codec) {
-    const auto value =
-        type.isStruct() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
-        : type.isList() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicList>(type.asList()))
-        : type.isText() ? capnp::DynamicValue::Reader(item.getAs<capnp::Text>())
-                        : capnp::DynamicValue::Reader(item.getAs<capnp::Data>());
-    return codec.encode(value, type);
+  static const json_writer terse(false);
+  return encoded(terse, type, [&] {
+    return type.isStruct() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
+           : type.isList() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicList>(type.asList()))
+           : type.isText() ? capnp::DynamicValue::Reader(item.getAs<capnp::Text>())
+                           : capnp::DynamicValue::Reader(item.getAs<capnp::Data>());
   });
 }
 

@@ -37,7 +37,9 @@ void serve(const common_options& common, std::vector<std::string> words) {
     std::printf("http://%s\n", to_string(*made.gateway_address()).c_str());
     std::fflush(stdout);
   });
-  if (code != done) throw stopped(static_cast<exit_code>(code), "");  // it has said why
+  if (code != done)  // it has said why, as a node does
+    throw stopped(static_cast<exit_code>(code),
+                  common.format == format::json ? "the gateway has failed, as its log says" : "");
 }
 
 }  // namespace
