@@ -34,6 +34,18 @@ result<std::set<std::string>> ready_according_to(const node& observer, node_id w
   return ready;
 }
 
+/// What one node knows the others hear a moment later. Who is cut off or too busy holds nobody up for long.
+void let_news_spread(const node& observer, const local_cluster& of, const std::vector<node_status>& to,
+                     const std::set<std::string>& ready) {
+  constexpr duration spreads_within = std::chrono::seconds(2);
+  const auto end = std::chrono::steady_clock::now() + spreads_within;
+  for (const auto& each : to)
+    for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(asks_every)) {
+      const auto seen = ready_according_to(observer, node_id_of(of.name(), each.name), to);
+      if (!seen || std::includes(seen->begin(), seen->end(), ready.begin(), ready.end())) break;
+    }
+}
+
 error died(const node_status& node) {
   std::string text = node.name + " has ended" + (node.ending.empty() ? "" : " (" + node.ending + ")") +
                      "; its log ends with:";
@@ -110,7 +122,7 @@ result<void> wait_until_ready(const local_cluster& of, std::vector<std::string> 
       for (const auto& name : names)
         if (seen->contains(name)) ready.insert(name);
       if (progress && ready.size() != before) progress(ready.size(), names.size());
-      if (ready.size() == names.size()) return {};
+      if (ready.size() == names.size()) return let_news_spread(*observer, of, asked, ready), result<void>();
     }
     if (std::chrono::steady_clock::now() >= end)
       return error{code::deadline_exceeded, "not ready after " + format_duration(limit) + ": " +

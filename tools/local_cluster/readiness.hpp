@@ -25,8 +25,9 @@ result<node> observe(const std::string& cluster, const std::vector<std::string>&
                      const shown_files& by, const std::string& http = {});
 
 /// Returns once every node named (all, when none is) has said to another one that it is ready, in the life
-/// that was started last. `progress` is told how many of them are, whenever that changes. Errors: aborted,
-/// with the end of its log, when one of them has ended; deadline_exceeded, naming those that are missing.
+/// that was started last, and the others have heard of it or had two seconds to. `progress` is told how many
+/// of them are, whenever that changes. Errors: aborted, with the end of its log, when one of them has ended;
+/// deadline_exceeded, naming those that are missing.
 result<void> wait_until_ready(const local_cluster& of, std::vector<std::string> names, duration limit,
                               const std::function<void(std::size_t ready, std::size_t all)>& progress = {});
 
