@@ -12,6 +12,7 @@
 #include <troupe/actor/clock.hpp>
 #include <troupe/admin.troupe.hpp>
 
+#include "../memory_of.hpp"
 #include "actors.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "stage.hpp"
@@ -41,12 +42,7 @@ struct keepers : stage {
     }
     return static_cast<double>(sum);
   }
-  double resident_bytes() const {
-    double size = 0, resident = 0;
-    std::ifstream("/proc/" + std::to_string(cluster->nodes().front().process.pid) + "/statm") >> size >>
-        resident;
-    return resident * static_cast<double>(::sysconf(_SC_PAGESIZE));
-  }
+  double resident_bytes() const { return ::bench::memory_of(cluster->nodes().front().process.pid).resident; }
 
   client<cells::Cell> cells = caller->client<cells::Cell>();
   client<bench::Ordinary> ordinary = caller->client<bench::Ordinary>();

@@ -55,7 +55,8 @@ const std::string reference = "grpc";
 
 // In the order in which the clients print them.
 constexpr std::array quantities = {
-    "calls_per_s", "p50_us", "p99_us", "p999_us", "client_cpu_us_per_call", "server_cpu_us_per_call"};
+    "calls_per_s", "p50_us", "p99_us", "p999_us", "client_cpu_us_per_call", "server_cpu_us_per_call",
+    "grown_mib"};
 using figures = std::array<double, quantities.size()>;
 
 struct settings {
@@ -176,8 +177,8 @@ void print_table(const outcomes& results, const std::vector<candidate>& there, c
   for (const auto window : how.windows) {
     std::printf("\n%s bytes %s, %u in flight\n", how.bytes.c_str(),
                 how.way == "both" ? "there and back" : how.way.c_str(), window);
-    std::printf("  %-20s %10s %9s %9s %9s %9s  %s\n", "", "calls/s", "to gRPC", "p50 us", "p99 us", "p999 us",
-                "CPU us/call, client + server");
+    std::printf("  %-20s %10s %9s %9s %9s %9s %9s  %s\n", "", "calls/s", "to gRPC", "p50 us", "p99 us",
+                "p999 us", "MiB more", "CPU us/call, client + server");
     const auto grpc = results.find({window, reference});
     for (const auto& each : there) {
       const auto found = results.find({window, each.name});
@@ -189,8 +190,8 @@ void print_table(const outcomes& results, const std::vector<candidate>& there, c
       char ratio[16] = "-";
       if (grpc != results.end())
         std::snprintf(ratio, sizeof ratio, "%.2f", middle[0] / medians(grpc->second)[0]);
-      std::printf("  %-20s %10.0f %9s %9.1f %9.1f %9.1f  %.2f + %.2f\n", each.name.c_str(), middle[0], ratio,
-                  middle[1], middle[2], middle[3], middle[4], middle[5]);
+      std::printf("  %-20s %10.0f %9s %9.1f %9.1f %9.1f %9.1f  %.2f + %.2f\n", each.name.c_str(), middle[0],
+                  ratio, middle[1], middle[2], middle[3], middle[6], middle[4], middle[5]);
     }
   }
 }
@@ -294,7 +295,8 @@ int usage(int code) {
       "stream: items of one stream in place of calls. "
       "--beside:\n"
       "with an answer of so many bytes always under way on the same link; --beside-items: with a stream at "
-      "full speed.\n",
+      "full speed.\nMiB more: by how much the resident memory of client and server together has grown at its "
+      "peak.\n",
       code == 0 ? stdout : stderr);
   return code;
 }

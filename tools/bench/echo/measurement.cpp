@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "../cpu_of.hpp"
+#include "../memory_of.hpp"
 
 namespace bench {
 
@@ -88,7 +89,8 @@ double latencies::quantile_us(double share) const {
 measurement::measurement(const plan& what)
     : plan_(what),
       begin_(now() + std::chrono::nanoseconds(static_cast<std::int64_t>(what.warm_up * 1e9))),
-      end_(begin_ + std::chrono::nanoseconds(static_cast<std::int64_t>(what.seconds * 1e9))) {}
+      end_(begin_ + std::chrono::nanoseconds(static_cast<std::int64_t>(what.seconds * 1e9))),
+      idle_bytes_(memory_of(getpid()).resident + memory_of(what.server).resident) {}
 
 instant measurement::first() {
   ++in_flight_;
@@ -128,10 +130,11 @@ int measurement::report() const {
   std::printf(
       "{\"window\": %u, \"calls\": %.0f, \"failed\": %u, \"calls_per_s\": %.0f, \"p50_us\": %.1f, "
       "\"p99_us\": %.1f, \"p999_us\": %.1f, \"client_cpu_us_per_call\": %.3f, \"server_cpu_us_per_call\": "
-      "%.3f}\n",
+      "%.3f, \"grown_mib\": %.1f}\n",
       plan_.window, calls, failures_, calls / time, latencies_.quantile_us(.5), latencies_.quantile_us(.99),
       latencies_.quantile_us(.999), (to_.client_cpu - from_.client_cpu) / calls * 1e6,
-      (to_.server_cpu - from_.server_cpu) / calls * 1e6);
+      (to_.server_cpu - from_.server_cpu) / calls * 1e6,
+      (memory_of(getpid()).peak + memory_of(plan_.server).peak - idle_bytes_) / (1 << 20));
   return failures_ == 0 ? 0 : 1;
 }
 

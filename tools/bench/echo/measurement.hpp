@@ -28,7 +28,7 @@ struct plan {
   std::size_t beside_items = 0;  // the same of the items of a stream, at full speed
   double warm_up = .3;           // s
   double seconds = 1;
-  pid_t server = 0;            // to read its CPU time; 0: not read
+  pid_t server = 0;            // to read its CPU time and memory; 0: not read
   std::string drive = "then";  // Troupe only: then, event_loop (co_await there) or pool
   std::string certificate;     // Troupe only: the file of node "caller"
 
@@ -84,6 +84,7 @@ class measurement {
   plan plan_;
   instant begin_;
   instant end_;
+  double idle_bytes_;  // resident before the first call, of client and server together
   enum class phase { warming_up, measuring, ended } phase_ = phase::warming_up;
   unsigned in_flight_ = 0;
   unsigned failures_ = 0;

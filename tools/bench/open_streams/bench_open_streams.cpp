@@ -5,7 +5,6 @@
 //   tools/bench_open_streams --streams 10000 --unread  each has as much to say as it may, and nobody reads
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <string>
@@ -19,6 +18,7 @@
 #include <troupe/troupe.hpp>
 
 #include "../cpu_of.hpp"
+#include "../memory_of.hpp"
 #include "open_streams.troupe.hpp"
 
 namespace {
@@ -31,11 +31,7 @@ struct usage {
   double seconds = 0;  // of processor time
 };
 
-usage usage_of(pid_t process) {
-  double pages = 0;
-  std::ifstream("/proc/" + std::to_string(process) + "/statm") >> pages >> pages;
-  return {pages * static_cast<double>(::sysconf(_SC_PAGESIZE)) / 1024, bench::cpu_of(process)};
-}
+usage usage_of(pid_t process) { return {bench::memory_of(process).resident / 1024, bench::cpu_of(process)}; }
 
 result<void> measure(unsigned streams, bool unread, const std::filesystem::path& folder) {
   const auto program =
