@@ -11,6 +11,13 @@
 
 namespace troupe {
 
+/// For a program that has to tidy up: a terminal that is closed interrupts it, and a reader that goes does
+/// not end it.
+inline void outlive_terminal() {
+  std::signal(SIGHUP, [](int) { std::raise(SIGTERM); });
+  std::signal(SIGPIPE, SIG_IGN);
+}
+
 class until_interrupted {
   using clock = std::chrono::steady_clock;
 

@@ -206,6 +206,12 @@ TEST_CASE("what idl check says of a change is what happens between an old and a 
 
 // --- The command --------------------------------------------------------------------------------------
 
+void commit_all(const desk& here) {
+  const auto commit = "cd " + here.folder().path().string() +
+                      " && git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a";
+  REQUIRE(std::system(commit.c_str()) == 0);
+}
+
 TEST_CASE("idl check reads imports as the commit had them, and lets pass what is allowed") {
   const desk here;
   const auto write_item = [&](const std::string& field) {
@@ -213,9 +219,7 @@ TEST_CASE("idl check reads imports as the commit had them, and lets pass what is
   };
   here.folder().write("a.capnp", schema_of("a", "m @0 (item :import \"it's.capnp\".Item);"));
   write_item("name @0 :Text;");
-  const auto commit = "cd " + here.folder().path().string() +
-                      " && git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a";
-  REQUIRE(std::system(commit.c_str()) == 0);
+  commit_all(here);
   const std::string check = "idl check a.capnp --against git:HEAD";
   CHECK(here.succeeds(check).out == "nothing has changed\n");
   write_item("title @0 :Text;");
@@ -228,6 +232,21 @@ TEST_CASE("idl check reads imports as the commit had them, and lets pass what is
   const auto mistaken = here.troupe(check);
   CHECK(mistaken.code == 2);
   CHECK(has(mistaken.err, "it's.capnp:2:"));
+}
+
+TEST_CASE("idl check misses a file that is deleted, and a secret that is none any more") {
+  const desk here;
+  here.folder().write("a.capnp", schema_of("a", "m @0 (pin :Text $Troupe.secret);"));
+  here.folder().write(
+      "b.capnp",
+      "@0xe5b1e7a2f0c34981;\ninterface B $import \"/troupe/annotations.capnp\".service(\"b\") { m @0 (); }");
+  commit_all(here);
+  here.folder().write("a.capnp", schema_of("a", "m @0 (pin :Text);"));
+  std::filesystem::remove(here.folder().path() / "b.capnp");
+  const auto found = here.troupe("idl check a.capnp --against git:HEAD");
+  CHECK(found.code == 1);
+  CHECK(has(found.out, "is no secret any more"));
+  CHECK(has(found.out, "is removed"));
 }
 
 // --- Under load ---------------------------------------------------------------------------------------

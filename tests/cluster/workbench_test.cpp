@@ -158,6 +158,13 @@ TEST_CASE("a plan is checked before it does harm, is judged by its calls, and cl
   CHECK(has(play("step = [{}]\nexpect.erors = 1").err, "line 2: expect.erors means nothing"));
   CHECK(has(play("step = [{run = 'logs -f', timeout = '50ms'}]").err, "not done within"));
   CHECK(has(play("step = [{for = '200ms'}]\nexpect.p99 = '1us'").err, "in step 1 p99 is"));
+  at.folder().write("greeter-notes", "");
+  CHECK(play("step = [{run = 'fault --node greeter-1 --from greeter-*', for = '100ms'}]").code == 0);
+  at.folder().write("plan.toml",
+                    "step = [{run = 'pause --node greeter-1', for = '1m'}]\nfinally = ['resume "
+                    "greeter-1']\n[[call]]\nmethod = 'hello.Greeter.greet'");
+  (void)at.troupe("chaos plan.toml", "timeout --foreground --signal HUP 1");
+  CHECK(at.state_of("greeter-1") == "running");
   CHECK(play("step = [{run = 'kill greeter-1', for = '200ms'}]").code == 0);
 
   const auto noticed = play("step = [{run = 'fault greeter-2 hello.Greeter --fail 100', for = '200ms'}]");

@@ -17,6 +17,12 @@ troupe_add_fuzzer(handshake troupe::transport)
 # That source alone: its room stands on most of the others.
 troupe_add_fuzzer(record troupe::ownership)
 target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/troupe/virtual_actors/records.cpp")
+troupe_add_fuzzer(recording)
+target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools")
+target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/traffic/recording.cpp")
+foreach(part interface_view schema_nodes schema_text secrets)
+  target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/framework/troupe/reflection/${part}.cpp")
+endforeach()
 
 troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe::wire troupe::membership troupe::transport)
 add_dependencies(fuzzers fuzz_seeds)

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/actor/clock.hpp>
+
 #include "testing/shop_fixture.hpp"
 #include "virtual_actors/cell.hpp"
 
@@ -162,4 +164,29 @@ TEST_CASE("what handlers and invariants must not do fails the run, and no more")
     in.drain(0);
   });
   CHECK(found.run.origin == "the invariant that it has a name");
+}
+
+TEST_CASE("a wrong clock, a slow node and a way that loses are felt by services") {
+  CHECK(testing::simulate(1, [](testing::simulation& in) {
+    auto& wall = in.keep<std::uint64_t>();
+    const auto risk = in.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> {
+      wall = actor::wall_micros();
+      co_return;
+    });
+    in.host<shop::catalog_service>();
+    const auto time_of = [&](const auto& asked) {
+      const auto began = in.now();
+      for (int i = 0; i < 20; ++i) (void)asked.assess(1).within(10s).wait();
+      return in.now() - began;
+    };
+    const auto neighbour = in[1].client<shop::Risk>();
+    in.check(time_of(neighbour) < 200ms, "all is quick at first");
+    const auto before = wall;
+    in.skew(0, 50s);
+    in.slow(0, 20ms);
+    in.check(time_of(risk) >= 400ms && wall - before > to_micros(50s), "it is slow, and ahead");
+    in.slow(0, 0s);
+    in.impair(1, 0, {.drop_percent = 30});
+    in.check(time_of(neighbour) >= 400ms, "losses hold calls up");
+  }));
 }

@@ -2,6 +2,8 @@
 
 #include <cstdio>
 #include <optional>
+#include <set>
+#include <sstream>
 #include <utility>
 
 namespace troupe::idl_check {
@@ -26,6 +28,19 @@ std::optional<std::string> ask_git(const fs::path& in, const std::string& verb, 
   return ::pclose(output) == 0 ? std::optional(std::move(text)) : std::nullopt;
 }
 
+/// The schemas that the commit has in their folders, and that are not there any more.
+std::set<fs::path> deleted_beside(const std::vector<fs::path>& files, const std::string& commit) {
+  std::set<fs::path> deleted;
+  for (const auto& each : files) {
+    std::istringstream names(
+        ask_git(fs::absolute(each).parent_path(), "ls-tree -z --name-only", commit).value_or(""));
+    for (std::string name; std::getline(names, name, '\0');)
+      if (const auto file = each.parent_path() / name; name.ends_with(".capnp") && !fs::exists(file))
+        deleted.insert(file);
+  }
+  return deleted;
+}
+
 }  // namespace
 
 result<release> read_release_at(const std::string& revision, std::vector<fs::path> files,
@@ -42,6 +57,7 @@ result<release> read_release_at(const std::string& revision, std::vector<fs::pat
     return ask_git(folder, "cat-file blob",
                    commit + ":./" + fs::relative(fs::absolute(file), folder, ignored).string());
   };
+  for (const auto& each : deleted_beside(files, *commit)) files.push_back(each);
   std::erase_if(files, [&](const auto& each) { return !committed(each); });
   if (files.empty())
     return error{code::not_found, revision + " has no " + first.string() +

@@ -9,6 +9,7 @@
 #include <kj/debug.h>
 
 #include <troupe/reflection/schema_text.hpp>
+#include <troupe/reflection/secrets.hpp>
 #include <troupe/wire/annotations.hpp>
 #include <troupe/wire/catching_kj.hpp>
 
@@ -241,6 +242,10 @@ void type_changes::compare_slots(const std::string& where, const slot& before, c
   const auto old_type = before.field.getType(), new_type = after.field.getType();
   if (before.name != after.name)
     found_.push_back({breaks::source, nobody, where, "is called " + after.name + " now"});
+  if (old_type.which() == new_type.which() && !reflection::may_be_shown(before.field) &&
+      reflection::may_be_shown(after.field))
+    found_.push_back(
+        {breaks::behaviour, stored_data, where, "is no secret any more: recordings will have it"});
   if (before.tags != after.tags)
     return misread(way.either(), "is another case of a union, or has entered or left one");
   if (!compare_types(where, old_type, new_type, way)) {

@@ -22,7 +22,7 @@ class driver {
   result<findings> run(const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
     ::prctl(PR_SET_TIMERSLACK, 1);  // ns: the kernel would add 50 us to each sleep, and so to each call
     std::unique_lock lock(mutex_);
-    for (auto asks_at = began_; !over_ || under_way_ > 0;) {
+    for (auto asks_at = began_; !over_ || under_way_ + sending_ > 0;) {
       const auto now = actor::now();
       if (now >= asks_at) {
         asks_at = now + 100ms;
@@ -31,10 +31,10 @@ class driver {
         const bool wanted = goes_on(calls, errors);
         lock.lock();
         over_ = over_ || !wanted;
-      } else if (send_due(lock, now)) {
-        lock.lock();
+      } else if (has_room() && now >= next_round()) {
+        send_due(lock, now);
       } else {
-        changed_.wait_for(lock, (has_room() ? std::min(next_due_, asks_at) : asks_at) - now);
+        changed_.wait_for(lock, (has_room() ? std::min(next_round(), asks_at) : asks_at) - now);
       }
     }
     if (failure_) return *failure_;
@@ -43,19 +43,29 @@ class driver {
 
  private:
   bool has_room() const { return !over_ && under_way_ < plan_.in_flight; }
+  /// Of `run`. To be woken for each call would cost more than the calls, at a high rate.
+  time_point next_round() const { return std::max(next_due_, last_round_ + 100us); }
 
   void schedule() {
     over_ = counted_ == plan_.calls;
     if (over_ || !plan_.due) return;
     next_due_ = began_ + plan_.due(made_);
     over_ = next_due_ - warm_ >= plan_.lasts;
+    if (over_) found_.lasted = std::max(found_.lasted, plan_.lasts);
   }
 
-  /// True: it has made a call and let go of the lock, after which all of this may be gone.
-  bool send_due(std::unique_lock<std::mutex>& lock, time_point now) {
+  void send_due(std::unique_lock<std::mutex>& lock, time_point now) {
+    ++sending_;
+    while (send_next(lock, now)) last_round_ = std::max(last_round_, now);
+    --sending_;
+  }
+
+  bool send_next(std::unique_lock<std::mutex>& lock, time_point now) {
+    if (!has_room()) return false;
+    if (!plan_.due) now = actor::now();
     const auto due = plan_.due ? next_due_ : now;
     over_ = over_ || due - warm_ >= plan_.lasts;
-    if (!has_room() || due > now) return false;
+    if (over_ || due > now) return false;
     const auto number = made_++;
     auto made = plan_.make(number);
     if (!made) {
@@ -71,6 +81,7 @@ class driver {
     schedule();
     lock.unlock();
     std::move(*made).then([this, number, due](const any_response& reply) { end(number, due, reply); });
+    lock.lock();
     return true;
   }
 
@@ -81,7 +92,8 @@ class driver {
     if (plan_.ended) plan_.ended(number, reply);
     const bool was_full = !has_room();
     --under_way_;
-    if (!send_due(lock, now) && was_full) changed_.notify_one();
+    send_due(lock, now);
+    if (over_ || (was_full && has_room())) changed_.notify_one();
   }
 
   void count(const any_response& reply, time_point due, time_point now) {
@@ -101,6 +113,8 @@ class driver {
   std::uint64_t made_ = 0;
   std::uint64_t counted_ = 0;
   std::uint32_t under_way_ = 0;
+  unsigned sending_ = 0;  // threads
+  time_point last_round_{};
   bool over_ = false;
   std::optional<error> failure_;
   findings found_;

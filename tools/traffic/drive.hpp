@@ -45,7 +45,7 @@ struct findings {
   std::map<node_id, tally> by_replica;  // as response::replica has it
   std::map<code, std::string> first_errors;
   histogram lateness;  // from being due to being made
-  duration lasted{1};  // from the warm-up to the last answer; never 0
+  duration lasted{1};  // from the warm-up to the last answer, or the end of an open loop's time; never 0
 };
 
 /// Blocks until the last call has ended. `goes_on` is asked ten times a second, on this thread; after a no

@@ -11,11 +11,27 @@ namespace troupe::command {
 
 namespace {
 
+/// `cart-*` means nodes, whatever files there are.
+std::string without_wildcards(const std::string& line) {
+  std::string made;
+  char quote = 0;
+  bool is_escaped = false;
+  for (const char each : line) {
+    if (!std::exchange(is_escaped, false)) {
+      if (quote == 0 && (each == '*' || each == '?' || each == '[')) made += '\\';
+      if (quote == 0 ? each == '"' || each == '\'' : each == quote) quote = quote == 0 ? each : '\0';
+      is_escaped = each == '\\' && quote != '\'';
+    }
+    made += each;
+  }
+  return made;
+}
+
 /// Asks the verbs themselves, so that a slip in the last step is found before the first has done harm.
 chaos_step step_of(const std::string& line, simulator::section& in, const char* key) {
   chaos_step step{line};
   wordexp_t split{};
-  if (::wordexp(line.c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
+  if (::wordexp(without_wildcards(line).c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
     in.wrong(key, "\"" + line + "\": write one verb, with its words quoted as for a shell");
     return step;
   }

@@ -10,6 +10,7 @@
 #include "../until_interrupted.hpp"
 #include "ask_all.hpp"
 #include "output.hpp"
+#include "parameters.hpp"
 #include "simulator/picture.hpp"
 
 namespace troupe::command {
@@ -51,17 +52,7 @@ CLI::Option* add_load_options(CLI::App* verb, load_options& into) {
                            ->check(CLI::Range(1u, load_in_flight_max));
   verb->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
   add_duration(verb, "--timeout", into.timeout, "of each call, in place of its method's");
-  const auto with = [&into](const texts& all) {
-    for (const auto& each : all) {
-      const auto at = each.find('=');
-      if (at == 0 || at == std::string::npos)
-        throw CLI::ValidationError("--with", "'" + each + "' is not KEY=VALUE");
-      into.metadata.emplace_back(each.substr(0, at), each.substr(at + 1));
-    }
-  };
-  verb->add_option_function<texts>("--with", with, "metadata of each call: a token, a tenant")
-      ->allow_extra_args(false)
-      ->type_name("KEY=VALUE");
+  add_metadata_option(verb, into.metadata);
   const auto expect = [&into](const texts& all) {
     for (const auto& each : all) into.expected.push_back(take(traffic::parse_expectation(each), misused));
   };
@@ -94,6 +85,9 @@ load_run::load_run(const connection& to, const std::string& service, const load_
   };
   // Links are made now: their handshakes are no part of any call's time.
   const auto serving = to.serving(service);
+  if (only &&
+      std::none_of(serving.begin(), serving.end(), [&](const auto& one) { return one.self.node == only; }))
+    throw stopped(nothing_there, options.node + " does not serve " + service + ": see troupe services");
   (void)ask_all(serving,
                 [&](const auto& one) { return to.admin().node().on(one.self.node).within(ask_within); });
 

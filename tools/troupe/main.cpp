@@ -51,13 +51,17 @@ nlohmann::ordered_json complaint_json(const stopped& problem) {
   return {{"error", nlohmann::ordered_json::parse(told.body)}, {"exitCode", problem.code()}};
 }
 
+/// As it was typed: of a line that makes no sense, no option need have had its effect.
+bool says_json(const CLI::App& verb) {
+  const auto* const format = verb.get_option_no_throw("--output");
+  if (format != nullptr && !format->results().empty()) return format->results().back() == "json";
+  return !verb.get_subcommands().empty() && says_json(*verb.get_subcommands().front());
+}
+
 int complain(const CLI::App& app, const stopped& problem) {
   if (*problem.what() == '\0') return problem.code();  // it has been said
-  // As it was typed: of a line that makes no sense, no option need have had its effect.
-  const auto& formats = app.get_option("--output")->results();
-  const auto text = !formats.empty() && formats.back() == "json"
-                        ? json_text(complaint_json(problem), layout::one_line)
-                        : "troupe: " + troupe::printable(problem.what());
+  const auto text = says_json(app) ? json_text(complaint_json(problem), layout::one_line)
+                                   : "troupe: " + troupe::printable(problem.what());
   std::fflush(stdout);
   std::fprintf(stderr, "%s\n", text.c_str());
   return problem.code();

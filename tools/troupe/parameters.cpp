@@ -36,4 +36,19 @@ std::string params_text(const std::string& said) {
   return said.starts_with('@') ? take(content_of(said.substr(1)), misused) : said;
 }
 
+void add_metadata_option(CLI::App* verb, calling::metadata& into) {
+  using texts = std::vector<std::string>;
+  const auto with = [&into](const texts& all) {
+    for (const auto& each : all) {
+      const auto at = each.find('=');
+      if (at == 0 || at == std::string::npos)
+        throw CLI::ValidationError("--with", "'" + each + "' is not KEY=VALUE");
+      into.emplace_back(each.substr(0, at), each.substr(at + 1));
+    }
+  };
+  verb->add_option_function<texts>("--with", with, "metadata of each call: a token, a tenant")
+      ->allow_extra_args(false)
+      ->type_name("KEY=VALUE");
+}
+
 }  // namespace troupe::command

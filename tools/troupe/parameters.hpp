@@ -6,6 +6,8 @@
 #include <troupe/base/result.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "command.hpp"
+
 namespace troupe::command {
 
 /// Throws stopped, listing the methods.
@@ -16,5 +18,8 @@ result<std::string> content_of(const std::string& path);
 
 /// What was said, or of "@FILE" the file's content. Throws stopped.
 std::string params_text(const std::string& said);
+
+/// --with KEY=VALUE
+void add_metadata_option(CLI::App* verb, calling::metadata& into);
 
 }  // namespace troupe::command

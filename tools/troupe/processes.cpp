@@ -191,7 +191,7 @@ void add_signal_verb(command_line& to, const std::string& name, const std::strin
   const auto nodes = std::make_shared<std::vector<std::string>>();
   to.verb(name, what, "  troupe " + name + " cart-2\n  troupe " + name + " cart-2 cart-3\n",
           [&common = to.common, nodes, signal, past] { signal_nodes(common, *nodes, signal, past); })
-      ->add_option("NODE", *nodes, "names, as troupe ps shows them")
+      ->add_option("NODE,--node", *nodes, "names, as troupe ps shows them")
       ->required();
 }
 

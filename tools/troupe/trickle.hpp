@@ -2,13 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
-#include <capnp/message.h>
-
 #include "connection.hpp"
 #include "load_generator/steady_load.hpp"
+#include "traffic/params_template.hpp"
 
 namespace troupe::command {
 
@@ -17,8 +17,8 @@ class trickle {
   /// `to` outlives it.
   explicit trickle(connection& to) : to_(to) {}
 
-  /// `params`: JSON or @FILE. Throws stopped where there is no such method, it has a stream, or they do not
-  /// fit.
+  /// `params`: JSON with ranges, or @FILE. Throws stopped where there is no such method, it has a stream, or
+  /// they do not fit.
   void add(const std::string& method, const std::string& params);
   /// What harms nobody: each method that is declared readOnly, and answers a call without parameters now. Not
   /// those of virtual actors, where a call makes one.
@@ -26,20 +26,20 @@ class trickle {
 
   /// Makes the calls in turn, `per_second` (1 to 1,000,000) in all; null where there are none. It ends before
   /// this object.
-  std::unique_ptr<load::steady_load> start(double per_second) const;
+  std::unique_ptr<load::steady_load> start(double per_second);
 
  private:
   struct prepared {
     const reflection::method_view* method;
-    std::unique_ptr<capnp::MallocMessageBuilder> params = std::make_unique<capnp::MallocMessageBuilder>();
-
-    auto root() const { return params->getRoot<capnp::DynamicStruct>(method->params); }
+    traffic::params_template params;
   };
-  troupe::call<capnp::AnyPointer> make(const prepared& one) const;
+  static prepared prepare(const reflection::method_view& method, const std::string& params);
+  result<troupe::call<capnp::AnyPointer>> make(prepared& one, std::uint64_t number);
 
   connection& to_;
   std::vector<reflection::interface_view> interfaces_;  // own the methods
   std::vector<prepared> calls_;
+  std::mutex drawing_;  // each load has a thread
 };
 
 /// Ends a load, and sums all of it up. Calls that are still under way after a minute have failed.

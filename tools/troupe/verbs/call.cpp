@@ -26,6 +26,7 @@ struct call_options {
   std::string on;
   bool all = false;
   duration timeout{0};
+  calling::metadata metadata;
   std::string idl;
   std::vector<std::string> imports;
 };
@@ -142,17 +143,18 @@ void call(const common_options& common, const call_options& options) {
   if (const auto filled = fill_params(method, text, params, content_of); !filled)
     throw stopped(misused, filled.error().text);
 
-  const auto within = [&](auto made) {
+  const auto as_said = [&](auto made) {
+    for (const auto& [key, value] : options.metadata) made = std::move(made).with(key, value);
     return options.timeout > duration::zero() ? std::move(made).within(options.timeout) : std::move(made);
   };
   if (method.item || method.sent) {
     if (options.all) throw stopped(misused, options.method + " has a stream: ask one replica, --node");
     return call_with_streams(to.observer().reflective(), method, params.asReader(), [&](auto made) {
-      return options.on.empty() ? within(std::move(made))
-                                : within(std::move(made)).on(to.require(options.on));
+      return options.on.empty() ? as_said(std::move(made))
+                                : as_said(std::move(made)).on(to.require(options.on));
     });
   }
-  const auto start = [&] { return within(to.observer().reflective().start(method, params.asReader())); };
+  const auto start = [&] { return as_said(to.observer().reflective().start(method, params.asReader())); };
   const auto text_of = [&](const auto& reply) {
     return take(reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)));
   };
@@ -195,6 +197,7 @@ void add_call_verb(command_line& to) {
       ->type_name("FOLDER")
       ->allow_extra_args(false)
       ->needs(by_file);
+  add_metadata_option(verb, options->metadata);
   add_duration(verb, "--timeout", options->timeout, "for the whole call, attempts included");
 }
 

@@ -45,8 +45,9 @@ result<void> take_step(const common_options& common, const chaos_step& step, con
   return error{ran.error().code, step.line + ": " + why};
 }
 
-chaos_run play_plan(const common_options& common, const chaos_plan& plan, const trickle& calls) {
+chaos_run play_plan(const common_options& common, const chaos_plan& plan, trickle& calls) {
   chaos_run played;
+  outlive_terminal();
   const until_interrupted until(duration::max());
   for (const auto& step : plan.steps) {
     played.loads.push_back(calls.start(plan.per_second));
@@ -130,7 +131,7 @@ A plan:
   finally = ["resume cart-2"]      # at the end, whatever happened
   [[call]]
   method = "shop.Cart.get"
-  params = '{"user": "ann"}'
+  params = '{"user": "user{1..100}"}'
   [[step]]
   run = "pause cart-2"             # a verb of this command
   for = "5s"                       # until the next step

@@ -79,6 +79,11 @@ void describe_method(const common_options& common, const reflection::interface_v
     return print_json(shown);
   }
   std::puts(method.signature().c_str());
+  std::vector<std::string> declared;
+  for (const auto& trait : rpc::declared_traits())
+    declared.push_back(std::string(trait.name) + " " + trait.text(method.facts.traits));
+  if (!method.affinity.empty()) declared.push_back("affinity " + affinity_name(method));
+  print_line("  " + joined(declared));
   print_types({method.params, method.results});
   std::printf("\ntroupe call %s.%s '%s'\n", in.service().c_str(), name.c_str(), example.c_str());
 }

@@ -215,9 +215,7 @@ void develop(const common_options& common, const dev_options& options) {
     throw stopped(not_started, "there is no cluster.toml in '" + options.folder +
                                    "': name a project's folder, or make one with troupe new NAME");
   fs::current_path(options.folder);
-  // Neither a terminal that is closed nor a reader that goes leaves a cluster behind.
-  std::signal(SIGHUP, [](int) { std::raise(SIGTERM); });
-  std::signal(SIGPIPE, SIG_IGN);
+  outlive_terminal();
   dev_loop(common, options).run();
 }
 

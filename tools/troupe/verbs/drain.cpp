@@ -25,7 +25,7 @@ void add_drain_verb(command_line& to) {
   auto* verb = to.verb("drain", "Lets a node finish what it has, take nothing new, leave and end.",
                        "  troupe drain cart-2\n  troupe drain cart-2 --why 'new kernel'\n",
                        [&common = to.common, node, why] { drain(common, *node, *why); });
-  verb->add_option("NODE", *node, "as troupe members shows it")->required();
+  verb->add_option("NODE,--node", *node, "as troupe members shows it")->required();
   verb->add_option("--why", *why, "for the node's log")->type_name("TEXT");
 }
 

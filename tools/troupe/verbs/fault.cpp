@@ -86,7 +86,7 @@ void add_fault_verb(command_line& to) {
       "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n"
       "  troupe fault cart-2 --drop 100               it hears no member any more\n",
       [&common = to.common, faulty] { fault(common, *faulty); });
-  verb->add_option("NODE", faulty->node, "as troupe members shows it")->required();
+  verb->add_option("NODE,--node", faulty->node, "as troupe members shows it")->required();
   auto* const service =
       verb->add_option("SERVICE", faulty->service, "as troupe services shows it; none: the ways to the node");
   add_duration(verb, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include <troupe/wire/annotations.hpp>
 
@@ -101,8 +102,29 @@ bool against_replicas(const connection& to, const idl_check::release& one_servic
   return !asked.empty();
 }
 
+/// What a verdict says nothing of.
+void say_unchecked(const connection& to, const idl_check::release& after) {
+  std::set<std::string> services, dead;
+  for (const auto& one : to.members()) {
+    if (one.state == membership::state::dead) dead.insert(one.name);
+    if (one.state != membership::state::alive) continue;
+    for (const auto& offered : one.document.services)
+      if (offered.name != admin_name &&
+          std::none_of(after.services.begin(), after.services.end(), [&](const auto& each) {
+            return each.service() == offered.name || each.schema().getProto().getId() == offered.interface_id;
+          }))
+        services.insert(offered.name);
+  }
+  for (const auto& [why, names] :
+       {std::pair{"running, and in none of these files", services}, {"held for dead", dead}})
+    if (!names.empty())
+      std::fprintf(stderr, "troupe: not compared, as %s: %s\n", why,
+                   joined({names.begin(), names.end()}).c_str());
+}
+
 std::vector<found_change> against_cluster(const common_options& common, idl_check::release after) {
   const connection to(common);
+  say_unchecked(to, after);
   std::vector<found_change> all;
   bool any_runs = false;
   for (auto& each : after.services) {

@@ -60,7 +60,7 @@ void add_leave_verb(command_line& to) {
   auto* verb = to.verb("leave", "Lets a node finish what it has and leave, and waits until the others know.",
                        "  troupe leave cart-2\n",
                        [&common = to.common, leaving] { leave(common, leaving->node, leaving->limit); });
-  verb->add_option("NODE", leaving->node, "as troupe members shows it")->required();
+  verb->add_option("NODE,--node", leaving->node, "as troupe members shows it")->required();
   add_duration(verb, "--timeout", leaving->limit, "how long it may take (15s)");
 }
 
