@@ -4,6 +4,7 @@
 #   install_packages             what is missing of the packages below, with apt
 #   configure [option]...        preset release; TROUPE_WERROR=ON in the environment makes warnings errors
 #   build [target]...            with all cores
+#   first_and_last_core          of those that this process may use, for benchmarks that keep two sides apart
 #
 # TROUPE_PACKAGES=skip says that the packages are there, on a system that is not Debian 12.
 
@@ -72,6 +73,8 @@ install_packages() {
       refuse "apt-get could not install: ${missing[*]}. Its own words are above."
   fi
 }
+
+first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
 configure() {
   say "Configuring $troupe_build"

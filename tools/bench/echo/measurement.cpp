@@ -90,7 +90,8 @@ measurement::measurement(const plan& what)
     : plan_(what),
       begin_(now() + std::chrono::nanoseconds(static_cast<std::int64_t>(what.warm_up * 1e9))),
       end_(begin_ + std::chrono::nanoseconds(static_cast<std::int64_t>(what.seconds * 1e9))),
-      idle_bytes_(memory_of(getpid()).resident + memory_of(what.server).resident) {}
+      idle_bytes_(memory_of(getpid()).resident + memory_of(what.server).resident +
+                  static_cast<double>(what.sent())) {}
 
 instant measurement::first() {
   ++in_flight_;

@@ -84,7 +84,7 @@ class measurement {
   plan plan_;
   instant begin_;
   instant end_;
-  double idle_bytes_;  // resident before the first call, of client and server together
+  double idle_bytes_;  // resident before the first call, of client and server; and the body to send
   enum class phase { warming_up, measuring, ended } phase_ = phase::warming_up;
   unsigned in_flight_ = 0;
   unsigned failures_ = 0;
