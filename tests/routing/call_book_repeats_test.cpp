@@ -130,6 +130,35 @@ TEST_CASE("a call at its key's owner, or for one node, is let in however many ar
   CHECK(it.last<transmit>().bounce_at == 0);
 }
 
+TEST_CASE("a call that would wait in vain asks three more replicas at once and free, and then as any other") {
+  router_fixture it;
+  it.connected(8);
+  it.call(safety::unsafe);
+  CHECK(it.last<transmit>().bounce_at > 0);  // though nothing is known of them
+  const double budget = it.core.retry_budget(it.echo, it.now);
+  std::set<node_id> asked;
+  for (int i = 0; i < 4; ++i) {
+    CHECK(it.core.counted().failovers == 0);
+    asked.insert(it.last<transmit>().to);
+    it.now += 100us;
+    it.too_busy(it.last<transmit>().attempt, 10ms);
+  }
+  CHECK(asked.size() == 4);
+  CHECK(it.core.counted().failovers == 1);
+  CHECK(it.core.retry_budget(it.echo, it.now) >= budget - .1);
+}
+
+TEST_CASE("it is a refusal as any other where asking takes long beside the work, or there is nobody else") {
+  router_fixture it;
+  duration way = 100us;
+  SUBCASE("a long way") { it.connected(3), way = 2ms; }
+  SUBCASE("one replica") { it.connected(1); }
+  it.call();
+  it.now += way;
+  it.too_busy(it.last<transmit>().attempt, 10ms);
+  CHECK(it.core.counted().failovers == 1);
+}
+
 // --- Refused ------------------------------------------------------------------------------------------
 
 TEST_CASE("a refusal fails over free once, then from the budget after a wait, at most attempts_max in all") {

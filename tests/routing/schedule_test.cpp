@@ -291,7 +291,7 @@ class schedule {
     if (sent.bounce_at > 0) {
       REQUIRE(call.attempts.empty());
       REQUIRE_FALSE(call.spec.only);
-      call.may_bounce.insert(sent.attempt);
+      if (sent.bounce_at != transmit::out_of_reach) call.may_bounce.insert(sent.attempt);
     }
     call.attempts[sent.attempt] = fate::lost;
     std::uint32_t reached = 0;

@@ -188,3 +188,12 @@ TEST_CASE("a refusal says why, and a bounce is none") {
   CHECK(failure_of(*bounced).how == wire::ending::bounced);
   CHECK_FALSE(bounced->was_let_in());
 }
+
+TEST_CASE("a request that would wait in vain is sent back, where one without room is refused") {
+  const auto request = serving::test::arrives({}, time_point{1000s});
+  request->refuse(admission::refusal::too_late);
+  CHECK(failure_of(*request).how == wire::ending::bounced);
+  CHECK(failure_of(*request).code == code::resource_exhausted);
+  request->refuse(admission::refusal::overloaded);
+  CHECK(failure_of(*request).how == wire::ending::refused);
+}

@@ -24,14 +24,21 @@ std::optional<balance::choice> pick_replica(const call_state& call, balance::req
   return service.replicas.pick(*service.policy, wanted, random, now);
 }
 
+bool may_look_further(const call_state& call, const balance::choice& picked, const service_state& service,
+                      time_point now) {
+  return picked.candidates > 1 && picked.before == balance::choice::novelty::fresh &&
+         service.throttle.probability(call.spec.traits.criticality_or_normal(), now) == 0;
+}
+
 std::size_t begin_attempt(call_state& call, const balance::choice& picked, service_state& service,
                           time_point now) {
   const std::size_t attempt = call.open(picked, service.replicas.node_of(picked.replica), now);
   note_terms(call, attempt, service);  // before this one counts as in flight
   service.replicas.began(picked, now);
-  // After one that bounced it is still the same request.
-  if (!call.is_pinned() && !(call.bounced && attempt == 1))
-    service.throttle.sent(call.spec.traits.criticality_or_normal(), now);
+  // After one that bounced or was excused it is still the same request.
+  const bool is_the_same =
+      attempt > 0 && ((call.bounced && attempt == 1) || call.states[attempt - 1].excused);
+  if (!call.is_pinned() && !is_the_same) service.throttle.sent(call.spec.traits.criticality_or_normal(), now);
   return attempt;
 }
 

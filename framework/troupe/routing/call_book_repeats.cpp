@@ -15,6 +15,26 @@ namespace {
 constexpr std::uint32_t lost_suspected = 2;
 constexpr duration suspect_pause = 500ms;
 
+// Where a replica may have one request waiting and no more, the callers of ten fill 87% of their time with
+// one attempt more, and 92% with these. Further ones add a point.
+constexpr std::uint32_t passed_on_max = 3;
+
+/// For this request's deadline, and just now: it has room.
+bool is_too_busy(const answer& said) {
+  return said.fate == retry::fate::bounced && said.code == code::resource_exhausted && said.load != nullptr;
+}
+
+/// To ask the next replica is free where that costs next to nothing beside the work, and queues are so short
+/// that they differ by chance.
+bool is_worth_passing_on(const call_state& call, std::size_t attempt, const rpc::load_report& met,
+                         const service_state& service, time_point now) {
+  const bool few_wait = met.in_flight < met.suspended + 8 * met.workers;
+  return few_wait && call.outstanding == 1 && call.excused < passed_on_max &&
+         !met.has(rpc::load_flag::overloaded) &&
+         10 * (now - call.records[attempt].started) < met.service_time &&
+         may_look_further(call, call.states[attempt].picked, service, now);
+}
+
 struct found_attempt {
   call_state* call = nullptr;  // null: nobody waits for it any more
   std::size_t index = 0;
@@ -40,7 +60,7 @@ void call_book::answered(attempt_id attempt, const answer& said, time_point now,
   }
   answer counted = said;
   // Who was not asked to, and says it all the same, refuses.
-  if (counted.fate == retry::fate::bounced && call->states[index].picked.bounce_at == 0)
+  if (is_too_busy(said) || (said.fate == retry::fate::bounced && call->states[index].picked.bounce_at == 0))
     counted.fate = retry::fate::refused;
   attempt_record& record = call->records[index];
   record.fate = counted.fate;
@@ -50,13 +70,15 @@ void call_book::answered(attempt_id attempt, const answer& said, time_point now,
   if (is_replica_there(state, service) &&
       service.replicas.is(state.picked.replica, balance::standing::silent))
     links_.heard_from(record.node, now);
-  note_overload(*call, index, counted, service, now);
+  const bool passed_on = is_too_busy(said) && is_worth_passing_on(*call, index, *said.load, service, now);
+  if (!passed_on) note_overload(*call, index, counted, service, now);
   end_attempt(*call, index, outcome_of(counted), counted.load, service, now);
   if (record.fate == retry::fate::answered) {
     if (call->has_owner) service.owners->note(*call->spec.affinity, record.node);
     return conclude(*call, attempt, {}, now, out);
   }
   record.note = counted.text;
+  if (passed_on) return call->excuse(index), start(*call, now, out);
   if (call->has_owner && will_be_back(record)) return follow_owner(*call, index, said.owner, now, out);
   if (call->spec.only && said.owner && said.owner != record.node)
     return conclude(*call, {}, {code::failed_precondition, record.note}, now, out);

@@ -71,6 +71,11 @@ bool incoming_request::gives_way(const admission::turn& what) {
 void incoming_request::refuse(admission::refusal why, double price) {
   refused_ = why;
   const auto reason = admission::text_of(why);
+  if (why == admission::refusal::too_late) {
+    reply_.fail({.code = admission::code_of(why), .how = wire::ending::bounced, .text = reason});
+    outcome_ = outcome::failed;
+    return;
+  }
   const bool is_for_room = why == admission::refusal::overloaded || why == admission::refusal::in_vain;
   if (!is_for_room || purpose_.level >= price) return fail(admission::code_of(why), reason, executed::no);
   // No allocation and whole numbers: a full service says it often.

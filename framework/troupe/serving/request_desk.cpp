@@ -23,7 +23,8 @@ bool is_stale(const incoming_request& one, const hosted_service& of, time_point 
 code count(incoming_request& request, hosted_service& in) {
   const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
   const auto how = failure ? failure->code : code::ok;
-  if (failure && failure->how == wire::ending::bounced) return how;  // it goes on elsewhere
+  if (failure && failure->how == wire::ending::bounced && !request.refused())
+    return how;  // it goes on elsewhere
   // Whoever calls methods that are not there may make up many.
   auto& method = in.totals.of(how == code::unimplemented ? 0 : request.method().key());
   auto& asker = in.askers.of(rpc::last_in_chain(request.chain()));

@@ -53,6 +53,9 @@ void routing_client::answered(std::uint64_t tag, server_index from, const reply&
   what.advice = came.advice;
   if (came.how == ending::bounced) what.fate = retry::fate::bounced;
   if (came.how == ending::refused) what.fate = retry::fate::refused, what.code = code::resource_exhausted;
+  // Of the refusals here only that of a request which would wait in vain leaves room.
+  if (came.how == ending::refused && !came.load->has(rpc::load_flag::overloaded))
+    what.fate = retry::fate::bounced;
   if (came.how == ending::failure) what.code = code::internal, failing_ = {tag};
   core_.answered({tag}, what, now, out_);
   perform();
