@@ -1,3 +1,4 @@
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::size_t batch_rows_max = 1024;
 constexpr std::size_t batch_bytes_max = 16u << 20;
+constexpr auto gathers_for = std::chrono::milliseconds(1);  // at most, beside a large batch
 
 /// Loads, or saves, that wait.
 template <class Answer>
@@ -78,7 +80,11 @@ class batching_store final : public store {
     add(loads_, {std::move(known), std::move(done)}, to_read_);
   }
   void save(row next, callback<saved> done) override {
-    add(saves_, {std::move(next), std::move(done)}, to_write_);
+    std::unique_lock lock(mutex_);
+    saves_.emplace_back(std::move(next), std::move(done));
+    if (saves_.size() > 1 && !is_worth_a_commit()) return;
+    lock.unlock();
+    to_write_.notify_one();
   }
   void scan(range which, callback<std::vector<row>> done) override {
     add(scans_, {std::move(which), std::move(done)}, to_read_);
@@ -94,15 +100,22 @@ class batching_store final : public store {
     bell.notify_one();
   }
 
+  /// Else one connection commits single rows, and another all the rest.
+  bool is_worth_a_commit() const { return 2 * saves_.size() >= being_saved_; }
+
   // Each waits for something to do, and does it. False: nothing comes any more.
 
   bool write(database& to) {
     std::unique_lock lock(mutex_);
     to_write_.wait(lock, [this] { return is_ending_ || !saves_.empty(); });
-    if (saves_.empty()) return false;
+    to_write_.wait_for(lock, gathers_for, [this] { return is_ending_ || is_worth_a_commit(); });
+    if (saves_.empty()) return !is_ending_;
     const batch together(saves_);
+    being_saved_ += together.rows().size();
     lock.unlock();
     together.answer(to.save(together.rows()));
+    lock.lock();
+    being_saved_ -= together.rows().size();
     return true;
   }
 
@@ -125,6 +138,7 @@ class batching_store final : public store {
   line<row> loads_;
   line<saved> saves_;
   std::vector<std::pair<range, callback<std::vector<row>>>> scans_;
+  std::size_t being_saved_ = 0;  // rows
   bool is_ending_ = false;
 };
 

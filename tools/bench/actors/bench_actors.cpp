@@ -128,17 +128,25 @@ void measure_activation() {
 }
 
 /// Rows a second by the store's statement, of which 64 are in flight on so many connections.
-double pgbench(const test::postgres_fixture& server, int connections) {
+double pgbench(const test::postgres_fixture& server, int connections, int round) {
   const auto rows = 64 / connections;
-  std::ofstream(server.host() + "/save.sql")
-      << "\\set first random(0, 155) * 64 + :client_id * " << rows << "\n"
-      << "INSERT INTO troupe_rows AS kept SELECT 'pgbench', int8send(:first + i), 1, 0, 0, repeat('x', "
-         "56)::bytea "
-      << "FROM generate_series(1, " << rows << ") AS i ON CONFLICT (service, key) DO UPDATE SET "
-      << "version = excluded.version, due = excluded.due, bytes = excluded.bytes "
-      << "WHERE kept.version = excluded.version RETURNING service, key\n";
-  const auto said = server.run("pgbench -n -M prepared -T 2 -f save.sql -c " + std::to_string(connections) +
-                               " '" + server.uri() + "'");
+  const auto alike = [&](const std::string& value) {
+    return "array_fill(" + value + ", '{" + std::to_string(rows) + "}')";
+  };
+  std::ofstream script(server.host() + "/save.sql");
+  // Each client goes through rows of its own, again and again.
+  script << "\\set first (:done % 156) * 64 + :client_id * " << rows << "\n\\set version :done / 156 + 1\n"
+         << "\\set done :done + 1\nINSERT INTO troupe_rows AS kept SELECT * FROM unnest("
+         << alike("'pgbench" + std::to_string(100 * round + rows) + "'::text") << ", ARRAY[";
+  for (int i = 0; i < rows; ++i) script << (i > 0 ? ", " : "") << "int8send(:first::bigint + " << i << ")";
+  script << "], " << alike(":version::bigint") << ", " << alike("0::bigint") << ", " << alike("0::bigint")
+         << ", " << alike("'" + std::string(56, 'x') + "'::bytea")
+         << ") ORDER BY 1, 2 ON CONFLICT (service, key) DO UPDATE SET "
+         << "version = excluded.version, due = excluded.due, bytes = excluded.bytes "
+         << "WHERE kept.version = excluded.version - 1 RETURNING service, key\n";
+  script.close();
+  const auto said = server.run("pgbench -n -M prepared -T 2 -D done=0 -f save.sql -c " +
+                               std::to_string(connections) + " '" + server.uri() + "'");
   return rows * std::stod(said.substr(said.find("tps = ") + 6));
 }
 
@@ -171,8 +179,8 @@ void measure_saves() {
       }));
       if (!it.postgres) continue;
       alone.push_back(saves_alone(*it.postgres, round));
-      single.push_back(pgbench(*it.postgres, 64));
-      batched.push_back(pgbench(*it.postgres, 2));
+      single.push_back(pgbench(*it.postgres, 64, round));
+      batched.push_back(pgbench(*it.postgres, 2, round));
     }
     std::printf("calls that save, 64 in flight, %s: %.0f/s\n", it.postgres ? "PostgreSQL" : "SQLite",
                 median(own));
