@@ -151,8 +151,7 @@ choice replica_set::choose(policy& by, const candidates& among, const request& w
 // was.
 std::uint32_t replica_set::bounce_at(const candidates& among, const preference& picked) const {
   const bool compared = picked.runner_up > 0 && picked.runner_up < scoreboard::out;
-  if (!compared) return 0;
-  if (!probing_.may_bounce() || among.is_unseen(picked.replica)) return 1'000'000;
+  if (!compared || !probing_.may_bounce() || among.is_unseen(picked.replica)) return 0;
   const replica_evidence& it = evidence_.of(picked.replica);
   const moment& now = among.now();
   const bounce_inputs inputs{
