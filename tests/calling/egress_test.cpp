@@ -205,6 +205,24 @@ TEST_CASE("a node that has moved or gone loses its link, and the router knows wh
   }
 }
 
+TEST_CASE("the last answers of a node that has drained are read, though it is known to have left") {
+  egress_fixture it;
+  it.connect();
+  it.learn(node_status::draining);
+  it.learn(node_status::gone);
+  wire::reply_envelope reply;
+  reply.answers({42});
+  it.say(reply.message());
+  REQUIRE(it.where.eventually([&] { return !it.told.replies.empty(); }));
+  it.where.on_loop([&] {
+    it.accepted->close("it stops");
+    it.where.loop().dispose(std::move(it.accepted));
+  });
+  CHECK(it.reason() == "the peer closed the connection");
+  it.check_at(it.now + 1s);
+  CHECK(it.links.label_of(replica).name == to_hex(7));
+}
+
 TEST_CASE("what a replica says is told by its kind, and what only callers say ends the link") {
   egress_fixture it;
   it.connect();

@@ -30,13 +30,15 @@ void egress::learn(const node_change& what, time_point now) {
   auto& to = peers_[id];
   const auto moved = to.address != what.address;
   const auto gone = what.view.status == routing::node_status::gone;
+  // One that has drained ends its links itself. The news that it has left may overtake its last answers.
+  const auto leaves = to.view.status == routing::node_status::draining;
   to.id = id;
   to.name = what.view.name;
   to.address = what.address;
   to.view = what.view;
   // The router first: a link that closes to a node it still counts on would be dialled again at once.
   told_.on_node_change(what.view, now);
-  if (to.connection && (moved || gone))
+  if (to.connection && (moved || (gone && !leaves)))
     to.connection->close(gone ? "the node is gone" : "the node has moved");
   if (gone && !to.connection) peers_.erase(id);
 }
@@ -246,6 +248,9 @@ void egress::check(time_point now) {
   const auto stalled = now - last_check_ > check_interval + own_stall;
   last_check_ = now;
   next_check_ = never;
+  std::erase_if(peers_, [](const auto& each) {
+    return each.second.view.status == routing::node_status::gone && !each.second.connection;
+  });
   std::vector<std::pair<transport::link*, const char*>> dead;
   std::vector<identity> heard;
   const auto today = static_cast<std::int64_t>(actor::wall_seconds());
