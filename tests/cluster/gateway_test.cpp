@@ -13,6 +13,7 @@
 #include <troupe/gateway.capnp.h>
 #include <troupe/node/node.hpp>
 
+#include "cluster/desk.hpp"
 #include "cluster/running_example.hpp"
 #include "gateway/http.hpp"
 #include "hello.troupe.hpp"
