@@ -109,3 +109,12 @@ TEST_CASE("a stream is told with what its items are") {
   CHECK(line->starts_with(R"({"paper":"plain",)"));
   CHECK_FALSE(described::desk_service().find("shut")->item);
 }
+
+TEST_CASE("a schema with a name that cannot be read is refused") {
+  capnp::MallocMessageBuilder message;
+  auto nodes = message.initRoot<capnp::schema::CodeGeneratorRequest>().initNodes(1);
+  nodes[0].setId(7);
+  auto name = nodes[0].initStruct().initFields(1)[0].initName(1);
+  *name.end() = 'x';  // in place of its NUL
+  CHECK(!troupe::reflection::interface_view::load("a.B", 7, nodes.asReader()));
+}

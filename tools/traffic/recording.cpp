@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -99,10 +100,19 @@ capnp::DynamicStruct::Reader recorded_call::results() const {
 
 namespace {
 
+/// A message gets the memory that it claims, before it is read: in a short file it may not claim much.
+capnp::ReaderOptions limits_for(const std::string& path) {
+  std::error_code no_size;  // as of a pipe: then it is the highest number
+  const auto words = std::filesystem::file_size(path, no_size) / sizeof(capnp::word);
+  capnp::ReaderOptions limits;
+  if (words < limits.traversalLimitInWords / 32) limits.traversalLimitInWords /= 4;
+  return limits;
+}
+
 // These throw kj::Exception.
 
-void read_head(kj::InputStream& from, recording& into) {
-  capnp::InputStreamMessageReader message(from);
+void read_head(kj::InputStream& from, capnp::ReaderOptions limits, recording& into) {
+  capnp::InputStreamMessageReader message(from, limits);
   const auto head = message.getRoot<admin::Recording>();
   KJ_REQUIRE(head.getFormat() == capnp::typeId<admin::Recording>());
   KJ_REQUIRE(head.getOneIn() > 0);
@@ -116,9 +126,9 @@ void read_head(kj::InputStream& from, recording& into) {
 
 /// Made anew by its schema, so that whoever reads it later need not doubt it. Without a method: the schema
 /// has none such.
-recorded_call read_call(kj::InputStream& from, const recording& of) {
+recorded_call read_call(kj::InputStream& from, capnp::ReaderOptions limits, const recording& of) {
   constexpr std::uint64_t nanos_max = duration(365 * 24h).count();
-  capnp::InputStreamMessageReader message(from);
+  capnp::InputStreamMessageReader message(from, limits);
   const auto said = message.getRoot<admin::RecordedCall>();
   const auto* const method = of.interface.find(said.getInterfaceId(), said.getOrdinal());
   if (method == nullptr) return {};
@@ -151,11 +161,12 @@ result<recording> read_recording(const std::string& path) {
   if (opened < 0) return {code::not_found, "cannot read " + path + ": " + std::strerror(errno)};
   kj::FdInputStream file{kj::AutoCloseFd(opened)};
   kj::BufferedInputStreamWrapper from(file);
+  const auto limits = limits_for(path);
   recording read;
-  if (!wire::catching_kj(path, [&] { read_head(from, read); }))
+  if (!wire::catching_kj(path, [&] { read_head(from, limits, read); }))
     return {code::invalid_argument, path + " is no recording: troupe record makes one"};
   const auto whole = wire::catching_kj(path, [&] {
-    while (from.tryGetReadBuffer().size() > 0) read.calls.push_back(read_call(from, read));
+    while (from.tryGetReadBuffer().size() > 0) read.calls.push_back(read_call(from, limits, read));
   });
   if (!whole)
     read.flaws.push_back(path + " is cut off or damaged after " + std::to_string(read.calls.size()) +

@@ -21,6 +21,16 @@ std::optional<capnp::StructSchema::Field> marked_by(const wire::known_annotation
   return std::nullopt;
 }
 
+/// Throws kj::Exception where one cannot be read. The loader would read it again to word that error, and so
+/// on until the stack is full.
+void read_names(capnp::schema::Node::Reader of) {
+  (void)of.getDisplayName();
+  if (of.isStruct())
+    for (const auto field : of.getStruct().getFields()) (void)field.getName();
+  if (of.isInterface())
+    for (const auto method : of.getInterface().getMethods()) (void)method.getName();
+}
+
 }  // namespace
 
 std::string method_view::signature() const {
@@ -45,7 +55,7 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
   made.service_ = service;
   made.loader_ = std::make_unique<capnp::SchemaLoader>();
   try {
-    for (const auto node : nodes) made.loader_->load(node);
+    for (const auto node : nodes) read_names(node), made.loader_->load(node);
     const auto interface = made.loader_->get(interface_id).asInterface();
     // The service's own, also for the methods that it inherits.
     made.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
