@@ -210,10 +210,13 @@ TEST_CASE("the last answers of a node that has drained are read, though it is kn
   it.connect();
   it.learn(node_status::draining);
   it.learn(node_status::gone);
+  wire::short_frame farewell(wire::go_away{"it is stopping"});
+  it.say(farewell);
   wire::reply_envelope reply;
   reply.answers({42});
   it.say(reply.message());
   REQUIRE(it.where.eventually([&] { return !it.told.replies.empty(); }));
+  CHECK(it.told.views.back().status == node_status::gone);
   it.where.on_loop([&] {
     it.accepted->close("it stops");
     it.where.loop().dispose(std::move(it.accepted));

@@ -188,6 +188,7 @@ result<void> egress::read_load_answer(const peer& from, const wire::message& mes
 result<void> egress::read_go_away(peer& from, const wire::message& message, time_point now) {
   const auto said = wire::read_go_away(message);
   if (!said) return said.error();
+  if (from.view.status == routing::node_status::gone) return {};  // newer news came first
   shared_.log->info("node {} takes no more calls: {}", from.name, said->why);
   from.view.status = routing::node_status::draining;
   told_.on_node_change(from.view, now);
