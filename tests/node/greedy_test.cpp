@@ -1,6 +1,7 @@
 // What greedy peers may cost a node: memory that has a bound. Raw sockets against a real node.
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <memory>
 #include <thread>
 #include <vector>
@@ -51,6 +52,31 @@ TEST_CASE("a caller that never reads its answers is not read from either, and co
   // The mark, and the answers to what one reading turn brought: four reads of 64 KiB, 144 bytes a request.
   CHECK(most < high_water + 4 * (std::size_t{64} << 10) / 144 * (answer_bytes + 100));
   CHECK(under.told->executed < 2000);
+}
+
+TEST_CASE("a drain waits until a long answer has left for a caller that is slow to read, but not for ever") {
+  constexpr std::size_t answer_bytes = 24u << 20;
+  duration limit = 20s;
+  SUBCASE("it reads in the end") {}
+  SUBCASE("it never reads") { limit = 100ms; }
+  fortress under([&](auto& options) { options.drain_limit = limit; });
+  raw_peer peer(under.server->address());
+  peer.introduce();
+  capnp::MallocMessageBuilder message;
+  request_in(message, 1, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(answer_bytes);
+  peer.send(message);
+  REQUIRE(eventually([&] { return under.queued() > answer_bytes / 2; }));
+  auto stopped = std::async(std::launch::async, [&] { return under.server->stop(); });
+  if (limit < 1s) {
+    CHECK(stopped.get() == 1);
+    return;
+  }
+  CHECK(stopped.wait_for(500ms) == std::future_status::timeout);
+  auto heard = peer.hear();
+  while (heard && heard->kind() != wire::frame_kind::reply) heard = peer.hear();
+  REQUIRE(heard);
+  CHECK(heard->bytes() > answer_bytes);
+  CHECK(stopped.get() == 0);
 }
 
 TEST_CASE("what is not whole yet costs a bounded amount of all links together") {

@@ -226,6 +226,12 @@ void ingress::say_go_away(const std::string& why) {
       peer.connection->send(wire::short_frame(wire::go_away{why}), when_full::append);
 }
 
+std::size_t ingress::still_sending() const {
+  return static_cast<std::size_t>(std::count_if(links_.begin(), links_.end(), [](const auto& each) {
+    return each.second.who.node != nullptr && each.second.connection->queued_bytes() > 0;
+  }));
+}
+
 // --- Frames --------------------------------------------------------------------------------------------
 
 void ingress::on_frames(transport::link& which, std::vector<wire::frame>& frames) {

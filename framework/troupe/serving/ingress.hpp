@@ -67,6 +67,8 @@ class ingress final : public transport::link::owner {
 
   /// Tells every caller that this node will stop.
   void say_go_away(const std::string& why);
+  /// How many links hold answers that the kernel has not taken yet.
+  std::size_t still_sending() const;
   /// Closes the links that are silent, or have not said hello in time. About once a second.
   void close_overdue(time_point now);
   /// Who asks for what, and which requests are past their deadline. As often.

@@ -9,6 +9,8 @@ namespace troupe::serving {
 namespace {
 
 constexpr duration check_interval = 1s;
+// Links do not tell when they have sent all: a drain looks so often.
+constexpr duration sending_interval = 2ms;
 
 }  // namespace
 
@@ -73,7 +75,7 @@ void server::ring() {
     ingress_.close_overdue(now);
     ingress_.look_at_requests(now);
   }
-  if (due_.take(deadline::end_drain, now)) note_drained();
+  note_drained();
   arm();
 }
 
@@ -96,7 +98,13 @@ void server::drain(std::string why, duration limit, std::function<void(std::size
 }
 
 void server::note_drained() {
-  if (idle_ && desk_.drained(actor::now())) std::exchange(idle_, nullptr)(desk_.in_flight());
+  if (!idle_) return;
+  const auto now = actor::now();
+  if (!desk_.drained(now)) return;
+  const auto sending = ingress_.still_sending();
+  if (sending > 0 && !due_.due(deadline::end_drain, now)) return timer_->ring_by(now + sending_interval);
+  due_.clear(deadline::end_drain);
+  std::exchange(idle_, nullptr)(desk_.in_flight() + sending);
 }
 
 void server::hang_up() {
@@ -110,6 +118,7 @@ void server::stop(std::function<void()> ended) {
   post([this, ended = std::move(ended)]() mutable {
     ended_ = std::move(ended);
     idle_ = nullptr;
+    due_.clear(deadline::end_drain);
     desk_.drain(never);
     desk_.deliver_due(never);
     ingress_.stop_accepting();

@@ -58,8 +58,8 @@ class server final : public actor::bound_actor {
   }
   void set_fault(std::string service, admission::injected_fault fault,
                  std::function<void(result<void>)> applied);
-  /// Refuses new requests and tells every peer; `idle` runs once nothing is in flight, or at `limit`, and is
-  /// told how many were.
+  /// Refuses new requests and tells every peer; `idle` runs once nothing is in flight and all answers have
+  /// left, or at `limit`, and is told how many were: what a link still holds counts as one.
   void drain(std::string why, duration limit, std::function<void(std::size_t)> idle);
   /// Ends services, links and itself; `ended` runs when nothing of it is left but the actor.
   void stop(std::function<void()> ended);
