@@ -2,7 +2,7 @@
 # Everything that it prints goes to stderr: stdout belongs to what runs afterwards.
 #
 #   install_packages             what is missing of the packages below, with apt
-#   configure [option]...        preset release; TROUPE_WERROR=ON in the environment makes warnings errors
+#   configure [option]...        preset release; TROUPE_WERROR=ON in the environment makes warnings errors from then on
 #   build [target]...            with all cores
 #   first_and_last_core          of those that this process may use, for benchmarks that keep two sides apart
 #
@@ -78,7 +78,7 @@ first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); 
 
 configure() {
   say "Configuring $troupe_build"
-  (cd "$troupe_root" && cmake --preset release -DTROUPE_WERROR="${TROUPE_WERROR:-OFF}" --log-level=WARNING "$@") >&2
+  (cd "$troupe_root" && cmake --preset release ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} --log-level=WARNING "$@") >&2
 }
 
 build() {
