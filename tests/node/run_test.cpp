@@ -127,6 +127,7 @@ TEST_CASE("programs that a service starts have all of their signals") {
         0);  // others may be so for this test already
 }
 
+#ifndef __SANITIZE_THREAD__  // which lets no child of a process with threads have any
 TEST_CASE("a program that the cluster does not take fails, and says why") {
   node here(lab::options_of("here"));
   auto foreign = lab::options_of("foreign", {lab::address_of(here)});
@@ -140,3 +141,4 @@ TEST_CASE("a program that the cluster does not take fails, and says why") {
   CHECK(WEXITSTATUS(second.status) == 1);
   CHECK(second.said.find("a process named 'here' lives in cluster lab already") != std::string::npos);
 }
+#endif

@@ -188,8 +188,9 @@ TEST_CASE("a slab is used again only when nobody holds a frame of it") {
   // The frame is alive: the space begins after it.
   CHECK(reinterpret_cast<const std::byte*>(out[0].words.data() + 3) == first);
   out.clear();
-  const auto* const again = split.space().data();
-  CHECK(again == first - 32);
+#ifndef __SANITIZE_THREAD__  // for which none is
+  CHECK(split.space().data() == first - 32);
+#endif
   // Held frames keep their bytes while slab after slab is filled behind them.
   std::vector<frame> held;
   for (std::uint32_t i = 0; i < 2000; ++i) REQUIRE(feed(split, frame_of(50, i), held, 333));
