@@ -120,6 +120,14 @@ TEST_CASE("nothing is said to be saved in a file that was deleted") {
   CHECK(!begin(*it, &store::save, {"s", "ann", 1}).get());
 }
 
+TEST_CASE("the log beside a file shrinks again after a peak") {
+  const scratch_folder here;
+  const auto it = sure(open((here.path() / "a.db").string()));
+  save(*it, {.service = "s", .key = "peak", .version = 1, .bytes = std::string(80u << 20, 'x')});
+  for (std::uint64_t version = 1; version <= 3; ++version) save(*it, {"s", "ann", version});
+  CHECK(std::filesystem::file_size(here.path() / "a.db-wal") <= 64u << 20);
+}
+
 TEST_CASE("what is no store is refused, and no password is repeated") {
   const scratch_folder here;
   CHECK(open(here.write("notes", std::string(200, 'x')).string())

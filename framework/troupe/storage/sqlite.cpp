@@ -94,6 +94,8 @@ class sqlite_database final : public database {
     sqlite3_busy_handler(made, waits_for_lock, nullptr);
     if (!execute(syncs_each_commit ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL"))
       return failure();
+    // Else the log stays as long as it has ever been.
+    if (!execute("PRAGMA journal_size_limit = 67108864")) return failure();
     if (version() == 0) {
       if (then == if_missing::fail) return error{code::not_found, name_ + " has no tables of Troupe's"};
       if (!make_tables()) return failure();
