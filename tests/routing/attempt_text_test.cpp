@@ -35,7 +35,7 @@ TEST_CASE("why another attempt followed, or none, is told by what may be repeate
   CHECK(sequel_text(first, &next, rpc::safety::read_only) == "tried elsewhere: the method changes nothing");
   CHECK(sequel_text(first, &next, rpc::safety::idempotent) == "tried elsewhere: the method is idempotent");
   CHECK(sequel_text(first, nullptr, rpc::safety::idempotent) ==
-        "not repeated: attempts, budget or time were used up");
+        "not repeated: replicas, attempts, budget or time were used up");
   CHECK(sequel_text(first, nullptr, rpc::safety::unsafe) ==
         "not repeated: it may have been executed, and the method is unsafe");
   next.node = {1};

@@ -25,7 +25,7 @@ std::string reason_to_end(retry::verdict by) {
     case retry::verdict::at_once:
     case retry::verdict::free_once:
     case retry::verdict::from_budget:
-      return "not repeated: attempts, budget or time were used up";
+      return "not repeated: replicas, attempts, budget or time were used up";
     case retry::verdict::not_repeatable:
       return "not repeated: it may have been executed, and the method is unsafe";
     case retry::verdict::final_answer:
