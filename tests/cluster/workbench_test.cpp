@@ -154,6 +154,7 @@ TEST_CASE("a plan is checked before it does harm, is judged by its calls, and cl
   };
   CHECK(has(play("step = [{run = 'kill greeter-1'}, {run = 'restrat greeter-1'}]").err,
             "did you mean 'restart'?"));
+  CHECK(has(play("step = [{run = 'kill greeter-1'}, {run = 'scale greeter 5'}]").err, "is not GROUP=N"));
   CHECK(at.state_of("greeter-1") == "running");
   CHECK(has(play("step = [{}]\nexpect.erors = 1").err, "line 2: expect.erors means nothing"));
   CHECK(has(play("step = [{run = 'logs -f', timeout = '50ms'}]").err, "not done within"));

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "../output.hpp"
 #include "../processes.hpp"
@@ -18,7 +19,7 @@ struct target {
   unsigned replicas = 0;
 };
 
-target parse_target(const std::string& text) {
+std::optional<target> parse_target(const std::string& text) {
   const auto equals = text.find('=');
   target read;
   if (equals != std::string::npos && equals > 0) {
@@ -27,13 +28,18 @@ target parse_target(const std::string& text) {
     const auto [rest, failure] = std::from_chars(text.data() + equals + 1, end, read.replicas);
     if (failure == std::errc{} && rest == end && read.replicas >= 1 && read.replicas <= 1000) return read;
   }
-  throw stopped(misused, "'" + text + "' is not GROUP=N with N from 1 to 1000, such as cart=4");
+  return std::nullopt;
+}
+
+/// Said while the command line is read: so also of a plan of `chaos`, before its first step.
+std::string objection_to(const std::string& text) {
+  return parse_target(text) ? "" : "'" + text + "' is not GROUP=N with N from 1 to 1000, such as cart=4";
 }
 
 void scale(const common_options& common, const std::vector<std::string>& wanted) {
   std::vector<target> targets;
   for (const auto& one : wanted) {
-    targets.push_back(parse_target(one));
+    targets.push_back(parse_target(one).value());
     if (std::any_of(targets.begin(), targets.end() - 1,
                     [&](const target& before) { return before.group == targets.back().group; }))
       throw stopped(misused,
@@ -69,7 +75,8 @@ void add_scale_verb(command_line& to) {
           "  troupe scale cart=5\n  troupe scale cart=2 payment=3\n",
           [&common = to.common, targets] { scale(common, *targets); })
       ->add_option("SIZE", *targets, "GROUP=N: how many replicas a group should have")
-      ->required();
+      ->required()
+      ->check(objection_to);
 }
 
 }  // namespace troupe::command
