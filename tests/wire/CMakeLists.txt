@@ -7,6 +7,7 @@ troupe_add_test(wire
     frame_test.cpp
     gossip_test.cpp
     hello_test.cpp
+    message_builder_test.cpp
     message_test.cpp
     recycled_test.cpp
     signals_test.cpp
