@@ -23,6 +23,7 @@
 #include <troupe/wire/stream.hpp>
 
 #include "gossip_stage.hpp"
+#include "wire/chunk_offers.hpp"
 
 namespace {
 
@@ -75,9 +76,7 @@ bytes chunks() {
   bytes out;
   for (const std::uint64_t tag : {1u, 2u}) {
     writer.add(*message, message, tag);
-    writer.next([&](wire::chunk_writer::pieces parts) {
-      for (const auto& part : parts) out.insert(out.end(), part.begin(), part.end());
-    });
+    wire::test::append_next(writer, out);
   }
   return out;
 }

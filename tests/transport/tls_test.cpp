@@ -89,6 +89,37 @@ TEST_CASE("frames of all sizes arrive whole between two that have a key in commo
   }
 }
 
+TEST_CASE("long messages arrive whole where short ones come between them while the peer does not read") {
+  for (const bool has_keys : {true, false}) {
+    CAPTURE(has_keys);
+    const auto keys = has_keys ? ring_of({1}) : crypto::ring{};
+    meeting of(keys, keys);
+    REQUIRE(of.opens());
+    const auto long_one = std::make_shared<capnp::MallocMessageBuilder>(64);
+    make_item(*long_one, 6'000'000, 7);
+    auto& arrived = of.pair.at_b.received;
+    for (int round = 0; round < 3; ++round) {
+      // The first one makes the link a quiet one.
+      of.where.on_loop([&] { (void)of.pair.a->send_long(*long_one, long_one, 1); });
+      REQUIRE(of.where.eventually([&] { return !arrived.empty() && item_size(arrived.back(), 7) > 1; }));
+      const auto sent = of.where.on_loop([&] {
+        arrived.clear();
+        of.pair.b->pause_reading();
+        (void)of.pair.a->send_long(*long_one, long_one, 2);
+        for (int i = 0; i < 100; ++i) of.pair.a->flush();
+        (void)send_bytes(*of.pair.a, 10, 1);
+        of.pair.b->resume_reading();
+        return of.pair.a->sent_bytes();
+      });
+      REQUIRE(of.where.eventually([&] { return arrived.size() == 2; }));
+      CHECK(of.where.on_loop([&] { return of.pair.a->sent_bytes(); }) > sent + 1'000'000);
+      CHECK(item_size(arrived[0], 1) == 10);
+      CHECK(item_size(arrived[1], 7) == 6'000'000);
+      of.where.on_loop([&] { arrived.clear(); });
+    }
+  }
+}
+
 TEST_CASE("who has another key does not get in, and both sides hear which") {
   meeting of(ring_of({1}), ring_of({2}));
   REQUIRE(of.fails());

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <capnp/serialize.h>
@@ -14,9 +15,12 @@
 #include <troupe/wire/chunks.hpp>
 #include <troupe/wire/frame.hpp>
 
+#include "wire/chunk_offers.hpp"
+
 using namespace troupe;
 using wire::chunk_writer;
 using wire::frame;
+using wire::test::append_next;
 
 namespace {
 
@@ -46,12 +50,6 @@ seen read(const frame& what) {
   const bool is_whole =
       std::all_of(body.begin(), body.end(), [&](kj::byte each) { return each == request.getCallId(); });
   return {request.getCallId(), is_whole ? body.size() : 0};
-}
-
-void append_next(chunk_writer& from, std::vector<std::byte>& to) {
-  from.next([&](chunk_writer::pieces parts) {
-    for (const auto& part : parts) to.insert(to.end(), part.begin(), part.end());
-  });
 }
 
 /// The other end of a link.
@@ -125,6 +123,47 @@ TEST_CASE("what is a little longer than some chunks takes no further one") {
   };
   CHECK(chunks_of(4 * wire::chunk_bytes) == 4);
   CHECK(chunks_of(4 * wire::chunk_bytes + 5000) == 5);
+}
+
+TEST_CASE("of chunks that are offered together, those that have not begun are overtaken") {
+  constexpr auto one = wire::chunk_bytes;
+  using taken_and_gone = std::pair<std::size_t, std::size_t>;
+  for (const auto& [taken, gone] : {taken_and_gone{0, one},
+                                    {7, one},
+                                    {one, one},
+                                    {one + 1, 2 * one},
+                                    {3 * one + 16, 4 * one},
+                                    {5 * one, 4 * one}}) {
+    CAPTURE(taken);
+    chunk_writer out;
+    std::vector<std::byte> link;
+    const letter slow(1'000'000, 1);
+    out.add(*slow.message, slow.message, 0);
+    CHECK(append_next(out, link, 4, taken) == gone);
+    wire::append_frame(link, *letter(10, 2).message);
+    while (!out.empty()) append_next(out, link, 4);
+    other_end end;
+    REQUIRE(end.take(link));
+    CHECK(read(end.arrived.at(0)).bytes == 10);
+    CHECK(read(end.arrived.at(1)).bytes == 1'000'000);
+  }
+}
+
+TEST_CASE("a message of very many segments arrives whole, however many chunks are offered") {
+  for (std::size_t chunks = 1; chunks <= wire::chunk_offer::chunks_max; ++chunks) {
+    const auto message =
+        std::make_shared<capnp::MallocMessageBuilder>(100, capnp::AllocationStrategy::FIXED_SIZE);
+    for (auto each : message->initRoot<wire::idl::Frame>().initRequest().initMetadata(400))
+      each.setValue(std::string(700 * chunks * chunks, 'v'));
+    chunk_writer out;
+    std::vector<std::byte> link;
+    out.add(*message, message, 0);
+    while (!out.empty()) append_next(out, link, chunks);
+    other_end end;
+    REQUIRE(end.take(link));
+    const auto got = std::as_bytes(end.arrived.at(0).words);
+    CHECK(std::ranges::equal(got, std::as_bytes(wire::copy_to_frame(*message).words)));
+  }
 }
 
 TEST_CASE("a message may change in its first segment while it leaves, and is held until it has left") {
@@ -204,7 +243,7 @@ TEST_CASE("2,000 random mixtures of long and short messages arrive whole") {
     std::vector<std::byte> link;
     std::map<std::uint64_t, std::size_t> sent;
     for (std::uint8_t mark = 1; mark < 12; ++mark) {
-      const auto bytes = random.below(200'000);
+      const auto bytes = random.below(seed % 8 == 0 ? 600'000 : 200'000);
       const letter each(bytes, mark, 1 + random.below(3000));
       if (random.below(3) == 0) {
         wire::append_frame(link, *each.message);
@@ -212,7 +251,8 @@ TEST_CASE("2,000 random mixtures of long and short messages arrive whole") {
         out.add(*each.message, each.message, mark);
       }
       sent[mark] = bytes;
-      for (auto left = random.below(4); left > 0 && !out.empty(); --left) append_next(out, link);
+      for (auto left = random.below(4); left > 0 && !out.empty(); --left)
+        append_next(out, link, 1 + random.below(wire::chunk_offer::chunks_max), random.below(300'000));
       if (random.below(8) == 0 && out.withdraw(mark, link)) sent.erase(mark);
     }
     while (!out.empty()) append_next(out, link);

@@ -11,8 +11,11 @@
 #include <troupe/wire/stream.hpp>
 #include <troupe/wire/stream_lanes.hpp>
 
+#include "wire/chunk_offers.hpp"
+
 using namespace troupe;
 using wire::stream_lanes;
+using wire::test::append_next;
 
 namespace {
 
@@ -23,14 +26,6 @@ std::vector<std::byte> numbered(std::uint64_t stream, std::uint64_t number, std:
   std::vector<std::byte> frame;
   wire::append_frame(frame, made.message());
   return frame;
-}
-
-std::size_t append_next(stream_lanes& from, std::vector<std::byte>& to) {
-  const auto before = to.size();
-  from.next([&](stream_lanes::pieces parts) {
-    for (const auto& part : parts) to.insert(to.end(), part.begin(), part.end());
-  });
-  return to.size() - before;
 }
 
 /// The numbers of the items that arrive, by their streams.
@@ -59,16 +54,16 @@ std::map<std::uint64_t, std::vector<std::uint64_t>> read(const std::vector<std::
 }  // namespace
 
 TEST_CASE("each stream keeps its order, whatever the lengths of its items") {
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
     stream_lanes lanes;
     std::vector<std::byte> sent;
     std::map<std::uint64_t, std::uint64_t> last;
     for (int i = 0; i < 60; ++i) {
-      const auto stream = 1 + random.below(4);
+      const auto stream = 1 + random.below(1 + seed % 4);
       lanes.add(stream, numbered(stream, ++last[stream], random.below(3) == 0 ? random.below(300'000) : 10));
-      if (random.below(2) == 0) append_next(lanes, sent);
+      if (random.below(2) == 0) append_next(lanes, sent, 1 + random.below(4), random.below(300'000));
     }
     while (!lanes.empty()) CHECK(append_next(lanes, sent) <= wire::whole_bytes_max);
     CHECK(lanes.bytes() == 0);
@@ -89,6 +84,20 @@ TEST_CASE("a short item of one stream does not wait for a long one of another") 
   append_next(lanes, sent);
   append_next(lanes, sent);
   CHECK(read(sent) == std::map<std::uint64_t, std::vector<std::uint64_t>>{{2, {1}}});
+}
+
+TEST_CASE("several chunks of a stream leave at once only where no other stream waits") {
+  for (const std::size_t bytes : {std::size_t{60'000}, std::size_t{1'000'000}}) {
+    CAPTURE(bytes);
+    stream_lanes lanes;
+    std::vector<std::byte> sent;
+    for (std::uint64_t number = 1; number <= 8; ++number) lanes.add(1, numbered(1, number, bytes));
+    CHECK(append_next(lanes, sent, 4) > 3 * wire::chunk_bytes);
+    lanes.add(2, numbered(2, 1, 10));
+    CHECK(append_next(lanes, sent, 4) <= wire::chunk_bytes);
+    append_next(lanes, sent, 4);
+    CHECK(read(sent).contains(2));
+  }
 }
 
 TEST_CASE("what is left of a stream that is dropped does not leave, and the others go on") {

@@ -64,6 +64,8 @@ class connection {
   virtual bool shares_clock() const { return false; }
   /// May take less than all. What it took has left, or leaves without a further call.
   virtual io_result write(std::span<const iovec> pieces) = 0;
+  /// Whether the next write may leave out what the last one did not take, or bring something else before it.
+  virtual bool forgets_untaken() const { return false; }
   /// None before it is established.
   virtual proof proven() const { return proof::none; }
   /// Null without a certificate.

@@ -14,12 +14,9 @@ using caf::io::network::operation;
 
 // One busy link must not keep the others waiting: about so much is read before they get their turn.
 constexpr std::size_t bytes_per_event = 64u << 10;
-// And as much of long messages and streams in one turn. A stream that has the link for itself, as nothing
-// short was sent for so many chunks, sends more: 64 KiB items are a sixth faster.
-constexpr int chunks_per_turn = 1;
-constexpr int chunks_per_quiet_turn = 4;
-constexpr int quiet_after = 64;
-constexpr std::size_t pieces_max = 64;
+// And as much of long messages and streams in one turn. Where they have the link for themselves, as nothing
+// short was sent for so many chunks, several leave in one write: the peer is woken less often.
+constexpr std::size_t quiet_after = 64;
 // Whoever reads has as much in any case.
 constexpr std::size_t unfinished_few = 64u << 10;
 // So much does not wait for the end of the turn: the peer begins with it while the rest is being made.
@@ -194,11 +191,12 @@ void link::catch_up() {
 
 io_result link::write_some() {
   auto put = write_out();
-  const bool is_quiet = turns_.since_short == quiet_after && long_.empty();
-  const int most = is_quiet ? chunks_per_quiet_turn : chunks_per_turn;
-  for (int i = 0; i < most && has_parts() && put.outcome == io_result::status::ok; ++i) {
-    turns_.since_short = std::min(turns_.since_short + 1, quiet_after);
-    put = write_part();
+  auto left = turns_.since_short >= quiet_after ? wire::chunk_offer::chunks_max : 1;
+  while (left > 0 && has_parts() && put.outcome == io_result::status::ok) {
+    wire::chunk_offer offer(connection_->forgets_untaken() ? left : 1);
+    put = write_chunks(offer);
+    left -= offer.chunks();
+    turns_.since_short += offer.chunks();
     if (put.outcome == io_result::status::ok) put = write_out();
   }
   if (out_.empty()) {
@@ -228,32 +226,27 @@ io_result link::write_out() {
   return put;
 }
 
-io_result link::write_part() {
-  io_result put;
-  const auto write_them = [&](wire::chunk_writer::pieces parts) { put = write(parts); };
+io_result link::write_chunks(wire::chunk_offer& offer) {
+  const auto write_from = [&](auto& source) {
+    source.fill(offer);
+    const auto put = write(offer.pieces());
+    offer.keep_begun(put.bytes, out_);
+    source.pass(offer);
+    return put;
+  };
   // In turns, so that neither kind waits for the other to end.
   turns_.streams_are_next = long_.empty() || (!streams_.empty() && !turns_.streams_are_next);
-  if (turns_.streams_are_next)
-    streams_.next(write_them);
-  else
-    long_.next(write_them);
-  return put;
+  return turns_.streams_are_next ? write_from(streams_) : write_from(long_);
 }
 
-io_result link::write(wire::chunk_writer::pieces parts) {
-  std::array<iovec, pieces_max> pieces{};
-  std::transform(parts.begin(), parts.end(), pieces.begin(), [](std::span<const std::byte> part) {
+io_result link::write(std::span<const wire::chunk_offer::piece> parts) {
+  std::array<iovec, wire::chunk_offer::pieces_max> pieces{};
+  std::transform(parts.begin(), parts.end(), pieces.begin(), [](wire::chunk_offer::piece part) {
     return iovec{const_cast<std::byte*>(part.data()), part.size()};
   });
   const auto put = connection_->write({pieces.data(), parts.size()});
   sent_bytes_ += put.bytes;
   loop_.note_sent(put.bytes);
-  auto taken = put.bytes;
-  for (const auto& part : parts) {
-    const auto skip = std::min(taken, part.size());
-    taken -= skip;
-    out_.insert(out_.end(), part.begin() + static_cast<std::ptrdiff_t>(skip), part.end());
-  }
   return put;
 }
 

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include <troupe/transport/link_limits.hpp>
 #include <troupe/transport/socket.hpp>
 #include <troupe/transport/watched_fd.hpp>
+#include <troupe/wire/chunk_offer.hpp>
 #include <troupe/wire/chunks.hpp>
 #include <troupe/wire/features.hpp>
 #include <troupe/wire/frame.hpp>
@@ -125,10 +127,10 @@ class link final : public watched_fd {
   io_result write_some();
   io_result write_out();
   bool has_parts() const { return !long_.empty() || !streams_.empty(); }
-  /// A chunk of a long message, or of a stream.
-  io_result write_part();
-  /// What is not taken goes to `out_`, so that nothing refers to where it lay.
-  io_result write(wire::chunk_writer::pieces parts);
+  /// Chunks of a long message, or of a stream. What is left of one that has begun goes to `out_`, so that
+  /// nothing refers to where it lay.
+  io_result write_chunks(wire::chunk_offer& offer);
+  io_result write(std::span<const wire::chunk_offer::piece> parts);
   void catch_up_later();
   /// The socket is watched for reading while the owner wants frames or a write wants to read, and the other
   /// way round.
@@ -143,7 +145,7 @@ class link final : public watched_fd {
   /// Of long messages and streams.
   struct chunk_turns {
     bool streams_are_next = false;
-    int since_short = 0;  // chunks that have left since a short message did
+    std::size_t since_short = 0;  // chunks that have left since a short message did
   };
 
   event_loop& loop_;

@@ -19,6 +19,7 @@ class tcp_connection final : public connection {
   duration arrived() const override { return arrived_; }
   bool shares_clock() const override { return is_nearby_; }
   io_result write(std::span<const iovec> pieces) override;
+  bool forgets_untaken() const override { return true; }
   std::string problem() const override;
 
  private:

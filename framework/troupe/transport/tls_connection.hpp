@@ -31,6 +31,7 @@ class tls_connection final : public connection {
   duration arrived() const override { return below_->arrived(); }
   bool shares_clock() const override { return below_->shares_clock(); }
   io_result write(std::span<const iovec> pieces) override;
+  bool forgets_untaken() const override { return now_ == phase::plain && below_->forgets_untaken(); }
   proof proven() const override { return proven_; }
   const principal* named() const override { return named_ ? &*named_ : nullptr; }
   std::int64_t proof_ends() const override { return proof_ends_; }

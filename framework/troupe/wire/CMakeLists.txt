@@ -5,6 +5,7 @@ troupe_add_room(wire
     annotations.hpp
     call.hpp
     catching_kj.hpp
+    chunk_offer.hpp
     chunks.hpp
     features.hpp
     frame.hpp
@@ -24,6 +25,7 @@ troupe_add_room(wire
     annotations.cpp
     call.cpp
     catching_kj.cpp
+    chunk_offer.cpp
     chunks.cpp
     features.cpp
     frame.cpp

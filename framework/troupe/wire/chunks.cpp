@@ -1,16 +1,11 @@
 #include <algorithm>
+#include <array>
 #include <string>
+#include <utility>
 
 #include <troupe/wire/chunks.hpp>
 
 namespace troupe::wire {
-
-namespace {
-
-// Many short segments make a short chunk.
-constexpr std::size_t pieces_max = 60;
-
-}  // namespace
 
 // --- Out -----------------------------------------------------------------------------------------------
 
@@ -66,28 +61,32 @@ std::vector<chunk_writer::outgoing_ptr>::iterator chunk_writer::next_in_turn() {
   return begun_.end() - 1;
 }
 
-chunk_writer::outgoing_ptr chunk_writer::cut() {
-  const auto chosen = next_in_turn();
-  auto& of = **chosen;
-  pieces_.assign(1, std::as_bytes(std::span(header_)));
-  const auto share = next_share(of.bytes);
-  auto room = share;
-  while (room > 0 && of.next < of.left.size() && pieces_.size() < pieces_max) {
-    auto& from = of.left[of.next];
-    const auto size = std::min(room, from.size());
-    pieces_.push_back(from.first(size));
-    from = from.subspan(size);
-    room -= size;
-    if (from.empty()) ++of.next;
+void chunk_writer::fill(chunk_offer& offer) {
+  const auto& of = **next_in_turn();
+  auto next = of.next;
+  auto from = of.left[next];
+  for (auto left = of.bytes; left > 0 && offer.takes_chunk();) {
+    offer.begin_chunk(of.number, of.words);
+    for (auto room = next_share(left); room > 0 && offer.takes_piece();) {
+      while (from.empty()) from = of.left[++next];
+      const auto size = std::min(room, from.size());
+      offer.add(from.first(size));
+      from = from.subspan(size);
+      room -= size;
+      left -= size;
+    }
   }
-  const auto size = share - room;
-  header_ = {static_cast<std::uint32_t>(size / sizeof(capnp::word) + 1), chunk_magic, of.number, of.words};
-  of.bytes -= size;
-  bytes_ -= size;
-  if (of.bytes > 0) return nullptr;
-  auto ended = std::move(*chosen);
-  begun_.erase(chosen);
-  return ended;
+}
+
+void chunk_writer::pass(const chunk_offer& offer) {
+  const auto chosen = next_in_turn();  // the same as for `fill`: nothing has changed
+  auto& of = **chosen;
+  auto gone = offer.bytes();
+  bytes_ -= gone;
+  of.bytes -= gone;
+  if (of.bytes == 0) return void(begun_.erase(chosen));
+  while (gone >= of.left[of.next].size()) gone -= of.left[of.next++].size();
+  of.left[of.next] = of.left[of.next].subspan(gone);
 }
 
 // --- In ------------------------------------------------------------------------------------------------

@@ -5,19 +5,18 @@
 // own size.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <span>
-#include <utility>
 #include <vector>
 
 #include <capnp/message.h>
 
 #include <troupe/base/result.hpp>
+#include <troupe/wire/chunk_offer.hpp>
 #include <troupe/wire/frame.hpp>
 
 namespace troupe::wire {
@@ -43,8 +42,6 @@ inline constexpr std::size_t chunked_items_max = 1;
 /// Messages on their way out.
 class chunk_writer {
  public:
-  using pieces = std::span<const std::span<const std::byte>>;
-
   /// `hold` keeps the message until it has left. It may change in its first segment alone, which is copied: a
   /// call is stamped anew for each attempt. `tag` names it for `withdraw`.
   void add(capnp::MessageBuilder& message, std::shared_ptr<const void> hold, std::uint64_t tag);
@@ -56,12 +53,10 @@ class chunk_writer {
   /// That have not left.
   std::size_t bytes() const { return bytes_; }
 
-  /// Calls `put(pieces)` with the next chunk, whose bytes lie there until it returns. REQUIRES: not empty.
-  template <class Put>
-  void next(Put&& put) {
-    const auto ended = cut();
-    put(pieces(pieces_));
-  }
+  /// The next chunks of the message whose turn it is. REQUIRES: not empty; `pass` is called next.
+  void fill(chunk_offer& offer);
+  /// What is still of that offer has left, and its bytes lie there no more.
+  void pass(const chunk_offer& offer);
 
  private:
   struct outgoing {
@@ -76,8 +71,6 @@ class chunk_writer {
   };
   using outgoing_ptr = std::unique_ptr<outgoing>;
 
-  /// Makes `pieces_`. The message, where that was its last chunk.
-  outgoing_ptr cut();
   /// The one that goes on; where it has not begun yet, it does.
   std::vector<outgoing_ptr>::iterator next_in_turn();
 
@@ -85,8 +78,6 @@ class chunk_writer {
   std::multimap<std::size_t, outgoing_ptr> waiting_;  // by their bytes, the first of a size first
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
-  std::array<std::uint32_t, 4> header_{};
-  std::vector<std::span<const std::byte>> pieces_;
 };
 
 /// Messages that come in chunks.

@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <array>
+#include <span>
 #include <utility>
 
 #include <troupe/wire/stream_lanes.hpp>
@@ -39,50 +41,55 @@ bool stream_lanes::is_blocked(std::uint64_t stream) const {
   return is_cutting_ && cut_ != stream && lanes_.at(stream).waiting.front().size() > whole_bytes_max;
 }
 
-stream_lanes::part stream_lanes::take() {
+bool stream_lanes::goes_on(const chunk_offer& offer) const {
+  return offer.chunks() == 0 || (turns_.size() == 1 && offer.takes_chunk());
+}
+
+void stream_lanes::fill(chunk_offer& offer) {
   while (is_blocked(turns_.front())) {  // whose frame is under way is not
     turns_.push_back(turns_.front());
     turns_.pop_front();
   }
-  const auto stream = turns_.front();
-  turns_.pop_front();
-  auto& of = lanes_.at(stream);
-  if (of.waiting.front().size() > whole_bytes_max) {
-    cut(stream, of);
-  } else {
-    pieces_.assign(1, of.waiting.front());
-    bytes_ -= of.waiting.front().size();
-    of.gone = of.waiting.front().size();
+  auto& of = lanes_.at(turns_.front());
+  if (of.waiting.front().size() > whole_bytes_max) return cut(turns_.front(), of, offer);
+  for (const auto& each : of.waiting) {
+    if (each.size() > whole_bytes_max || !goes_on(offer)) return;
+    offer.add_frames(each);
   }
-  part ended;
-  if (of.gone == of.waiting.front().size()) {
-    ended = std::move(of.waiting.front());
-    of.waiting.pop_front();
-    of.gone = 0;
-  }
-  if (of.waiting.empty())
-    lanes_.erase(stream);
-  else
-    turns_.push_back(stream);
-  return ended;
 }
 
-void stream_lanes::cut(std::uint64_t stream, lane& of) {
-  const auto& whole = of.waiting.front();
+void stream_lanes::cut(std::uint64_t stream, lane& of, chunk_offer& offer) {
+  const std::span whole(std::as_const(of.waiting.front()));
   if (of.gone == 0) {
     of.gone = header_bytes;  // a chunk has another one
     bytes_ -= header_bytes;
     ++last_number_;
     cut_ = stream;
+    is_cutting_ = true;
   }
-  const auto size = next_share(whole.size() - of.gone);
-  header_ = {static_cast<std::uint32_t>(size / sizeof(capnp::word) + 1), chunk_magic,
-             first_number + last_number_,
-             static_cast<std::uint32_t>((whole.size() - header_bytes) / sizeof(capnp::word))};
-  pieces_.assign({std::as_bytes(std::span(header_)), std::span(whole).subspan(of.gone, size)});
-  of.gone += size;
-  bytes_ -= size;
-  is_cutting_ = of.gone < whole.size();
+  const auto words = static_cast<std::uint32_t>((whole.size() - header_bytes) / sizeof(capnp::word));
+  for (auto left = whole.subspan(of.gone); !left.empty() && goes_on(offer);) {
+    const auto size = next_share(left.size());
+    offer.begin_chunk(first_number + last_number_, words);
+    offer.add(left.first(size));
+    left = left.subspan(size);
+  }
+}
+
+void stream_lanes::pass(const chunk_offer& offer) {
+  const auto stream = turns_.front();
+  turns_.pop_front();
+  auto& of = lanes_.at(stream);
+  bytes_ -= offer.bytes();
+  of.gone += offer.bytes();
+  for (; !of.waiting.empty() && of.gone >= of.waiting.front().size(); of.waiting.pop_front()) {
+    of.gone -= of.waiting.front().size();
+    if (cut_ == stream) is_cutting_ = false;
+  }
+  if (of.waiting.empty())
+    lanes_.erase(stream);
+  else
+    turns_.push_back(stream);
 }
 
 }  // namespace troupe::wire

@@ -4,22 +4,19 @@
 // Short frames travel as they are, long ones in chunks (chunks.hpp).
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <span>
 #include <unordered_map>
 #include <vector>
 
+#include <troupe/wire/chunk_offer.hpp>
 #include <troupe/wire/chunks.hpp>
 
 namespace troupe::wire {
 
 class stream_lanes {
  public:
-  using pieces = chunk_writer::pieces;
-
   /// Whole frames, behind those that the stream has added before. REQUIRES: together they are no longer than
   /// a chunk, or there is one alone.
   void add(std::uint64_t stream, std::vector<std::byte> frames);
@@ -30,12 +27,11 @@ class stream_lanes {
   /// That have not left.
   std::size_t bytes() const { return bytes_; }
 
-  /// Calls `put(pieces)` with what is next, whose bytes lie there until it returns. REQUIRES: not empty.
-  template <class Put>
-  void next(Put&& put) {
-    const auto ended = take();
-    put(pieces(pieces_));
-  }
+  /// What is next of the stream whose turn it is: one chunk, and more where no other stream waits. REQUIRES:
+  /// not empty; `pass` is called next.
+  void fill(chunk_offer& offer);
+  /// What is still of that offer has left, and its bytes lie there no more.
+  void pass(const chunk_offer& offer);
 
  private:
   using part = std::vector<std::byte>;
@@ -44,9 +40,9 @@ class stream_lanes {
     std::size_t gone = 0;  // bytes of the first one, where that goes in chunks
   };
 
-  /// Makes `pieces_`. The part that they are the last of, if so.
-  part take();
-  void cut(std::uint64_t stream, lane& of);
+  /// Of the first part of that lane, which is a long one.
+  void cut(std::uint64_t stream, lane& of, chunk_offer& offer);
+  bool goes_on(const chunk_offer& offer) const;
   bool is_blocked(std::uint64_t stream) const;
 
   std::unordered_map<std::uint64_t, lane> lanes_;  // that have something to send
@@ -55,8 +51,6 @@ class stream_lanes {
   bool is_cutting_ = false;
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
-  std::array<std::uint32_t, 4> header_{};
-  std::vector<std::span<const std::byte>> pieces_;
 };
 
 }  // namespace troupe::wire
