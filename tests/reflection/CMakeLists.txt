@@ -3,7 +3,8 @@ troupe_add_test(reflection
     caller_test.cpp
     interface_view_test.cpp
     json_test.cpp
+    json_text_test.cpp
     secrets_test.cpp
-  LINKS troupe::troupe
+  LINKS troupe::troupe CapnProto::capnp-json
   SECONDS 120)
 troupe_add_idl(troupe_test_reflection desk.capnp vault.capnp ../service/lab.capnp)

@@ -11,6 +11,7 @@ troupe_add_room(reflection
     caller.cpp
     interface_view.cpp
     json.cpp
+    json_text.cpp
     schema_nodes.cpp
     schema_text.cpp
     secrets.cpp

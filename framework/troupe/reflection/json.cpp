@@ -1,4 +1,3 @@
-#include <array>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -8,14 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include <capnp/compat/json.h>
-#include <capnp/message.h>
 #include <capnp/schema.capnp.h>
 #include <kj/encoding.h>
 #include <kj/exception.h>
 
 #include <troupe/base/nearest_name.hpp>
-#include <troupe/base/printable.hpp>
 #include <troupe/reflection/json.hpp>
 #include <troupe/reflection/schema_text.hpp>
 #include <troupe/wire/catching_kj.hpp>
@@ -312,19 +308,6 @@ std::string fill_struct(const std::string& path, const json& value, capnp::Dynam
   return {};
 }
 
-/// A list of numbers would be four times as long, and take as many times longer to make.
-class data_as_base64 final : public capnp::JsonCodec::Handler<capnp::Data> {
- public:
-  void encode(const capnp::JsonCodec&, capnp::Data::Reader input,
-              capnp::JsonValue::Builder output) const override {
-    output.setString(kj::encodeBase64(input));
-  }
-  capnp::Orphan<capnp::Data> decode(const capnp::JsonCodec&, capnp::JsonValue::Reader,
-                                    capnp::Orphanage) const override {
-    KJ_UNIMPLEMENTED("read by nlohmann's parser");
-  }
-};
-
 error bad_params(const method_view& called, const std::string& what) {
   return {code::invalid_argument, called.facts.service + "." + called.facts.name + ": " + what +
                                       "\nparameters: " + fields_text(called.params)};
@@ -373,47 +356,6 @@ result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointe
     return bad(wire::reason_of(problem));
   }
   return {};
-}
-
-namespace {
-
-struct json_writer {
-  explicit json_writer(bool pretty) {
-    codec.setPrettyPrint(pretty);
-    codec.addTypeHandler(data);
-  }
-  data_as_base64 data;
-  capnp::JsonCodec codec;
-};
-
-/// `read` gives the value, and may throw kj::Exception.
-result<std::string> encoded(const json_writer& by, capnp::Type type, const auto& read) {
-  std::array<capnp::word, 64> scratch{};
-  capnp::MallocMessageBuilder message(kj::arrayPtr(scratch.data(), scratch.size()));
-  try {
-    const auto tree = message.getRoot<capnp::JsonValue>();
-    by.codec.encode(read(), type, tree);
-    return printable_json(by.codec.encodeRaw(tree).cStr());
-  } catch (const kj::Exception& problem) {
-    return error{code::data_loss, "the results cannot be written as JSON: " + wire::reason_of(problem)};
-  }
-}
-
-}  // namespace
-
-result<std::string> to_json_text(capnp::DynamicStruct::Reader results) {
-  static const json_writer pretty(true);
-  return encoded(pretty, results.getSchema(), [&] { return results; });
-}
-
-result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type) {
-  static const json_writer terse(false);
-  return encoded(terse, type, [&] {
-    return type.isStruct() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
-           : type.isList() ? capnp::DynamicValue::Reader(item.getAs<capnp::DynamicList>(type.asList()))
-           : type.isText() ? capnp::DynamicValue::Reader(item.getAs<capnp::Text>())
-                           : capnp::DynamicValue::Reader(item.getAs<capnp::Data>());
-  });
 }
 
 }  // namespace troupe::reflection

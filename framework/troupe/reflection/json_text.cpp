@@ -1,0 +1,196 @@
+// The other half of json.hpp: values as JSON, in one pass. Cap'n Proto's own encoder builds two trees on the
+// way, and passes on bytes that are no UTF-8; else the tests hold this to the very text of that one.
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <capnp/schema.capnp.h>
+#include <kj/debug.h>
+#include <kj/encoding.h>
+
+#include <troupe/base/printable.hpp>
+#include <troupe/reflection/json.hpp>
+#include <troupe/wire/catching_kj.hpp>
+
+namespace troupe::reflection {
+
+namespace {
+
+using value_reader = capnp::DynamicValue::Reader;
+
+class json_text {
+ public:
+  enum class layout : bool { line, for_people };
+  explicit json_text(layout how) : how_(how) { text_.reserve(usual_bytes); }
+
+  /// Throws kj::Exception.
+  std::string of(const value_reader& value, capnp::Type type) && {
+    write(value, type, {});
+    return std::move(text_);
+  }
+
+ private:
+  static constexpr std::size_t usual_bytes = 256;
+  /// For people, members share a line where none is longer.
+  static constexpr std::size_t short_member = 50;
+
+  struct place {
+    std::size_t indent = 0;
+    bool follows_name = false;
+  };
+
+  void write(const value_reader& value, capnp::Type type, place at) {
+    switch (value.getType()) {
+      case capnp::DynamicValue::VOID:
+        return put("null");
+      case capnp::DynamicValue::BOOL:
+        return put(value.as<bool>() ? "true" : "false");
+      case capnp::DynamicValue::INT:
+        return write_number(value.as<std::int64_t>(), type.isInt64() ? "\"" : "");
+      case capnp::DynamicValue::UINT:
+        return write_number(value.as<std::uint64_t>(), type.isUInt64() ? "\"" : "");
+      case capnp::DynamicValue::FLOAT:
+        return write_float(value.as<double>());
+      case capnp::DynamicValue::TEXT:
+        return write_text(value.as<capnp::Text>());
+      case capnp::DynamicValue::DATA:  // a list of numbers would be four times as long
+        return write_text(kj::encodeBase64(value.as<capnp::Data>()));
+      case capnp::DynamicValue::ENUM:
+        return write_enum(value.as<capnp::DynamicEnum>());
+      case capnp::DynamicValue::LIST:
+        return write_list(value.as<capnp::DynamicList>(), at);
+      case capnp::DynamicValue::STRUCT:
+        return write_struct(value.as<capnp::DynamicStruct>(), at);
+      case capnp::DynamicValue::CAPABILITY:
+      case capnp::DynamicValue::ANY_POINTER:
+      case capnp::DynamicValue::UNKNOWN:
+        break;
+    }
+    KJ_FAIL_REQUIRE("they hold an AnyPointer or a capability");
+  }
+
+  void put(std::string_view more) { text_ += more; }
+
+  void write_number(auto number, std::string_view quote = "") {
+    const auto digits = kj::toCharSequence(number);
+    text_.append(quote).append(digits.begin(), digits.size()).append(quote);
+  }
+
+  void write_float(double number) {
+    if (std::isfinite(number)) return write_number(number);
+    put(std::isnan(number) ? R"("NaN")" : number > 0 ? R"("Infinity")" : R"("-Infinity")");
+  }
+
+  void write_text(kj::StringPtr text) {
+    const std::string_view all(text.begin(), text.size());
+    const auto is_plain = [](char one) { return one >= ' ' && one <= '~' && one != '"' && one != '\\'; };
+    if (std::all_of(all.begin(), all.end(), is_plain))
+      text_.append(1, '"').append(all).append(1, '"');
+    else
+      put(printable_json(nlohmann::json(all).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+  }
+
+  /// By its number where the schema does not have it.
+  void write_enum(capnp::DynamicEnum value) {
+    KJ_IF_MAYBE (known, value.getEnumerant()) return write_text(known->getProto().getName());
+    write_number(value.getRaw());
+  }
+
+  void write_list(capnp::DynamicList::Reader list, place at) {
+    const auto type = list.getSchema().getElementType();
+    write_members("[]", list.size(), at, [&](std::size_t index, std::size_t indent) {
+      write(list[static_cast<capnp::uint>(index)], type, {indent, false});
+    });
+  }
+
+  /// A pointer that is null is left out, unless it alone tells which member of the union is set.
+  void write_struct(capnp::DynamicStruct::Reader from, place at) {
+    const auto first = fields_.size();
+    for (const auto field : from.getSchema().getFields())
+      if (from.has(field) || is_chosen_later(from, field)) fields_.push_back(field);
+    write_members("{}", fields_.size() - first, at, [&](std::size_t index, std::size_t indent) {
+      const auto field = fields_[first + index];
+      write_text(field.getProto().getName());
+      put(how_ == layout::line ? ":" : ": ");
+      if (!from.has(field)) return put("null");
+      write(from.get(field), field.getType(), {indent, true});
+    });
+    fields_.erase(fields_.begin() + static_cast<std::ptrdiff_t>(first), fields_.end());
+  }
+
+  /// Whether it is the member of the union that is set, and not its first one.
+  static bool is_chosen_later(capnp::DynamicStruct::Reader from, capnp::StructSchema::Field field) {
+    if (field.getProto().getDiscriminantValue() == 0) return false;
+    KJ_IF_MAYBE (chosen, from.which()) return *chosen == field;
+    return false;
+  }
+
+  void write_members(std::string_view brackets, std::size_t count, place at, const auto& write_one) {
+    const bool may_break = how_ == layout::for_people && count > 1;
+    const auto first = starts_.size();
+    const auto broken_before = broken_;
+    std::size_t longest = 0;
+    text_ += brackets.front();
+    for (std::size_t index = 0; index < count; ++index) {
+      if (index > 0) put(how_ == layout::line ? "," : ", ");
+      const auto start = text_.size();
+      if (may_break) starts_.push_back(start);
+      write_one(index, at.indent + (may_break ? 2 : 0));
+      longest = std::max(longest, text_.size() - start);
+    }
+    if (may_break && (longest > short_member || broken_ > broken_before)) break_lines(first, at);
+    starts_.resize(first);
+    text_ += brackets.back();
+  }
+
+  /// A line for each of the members that begin at `starts_[first]` and behind it.
+  void break_lines(std::size_t first, place at) {
+    const auto begin = starts_[first];
+    const auto members = text_.substr(begin);
+    const auto new_line = "\n" + std::string(at.indent + 2, ' ');
+    text_.resize(begin);
+    put(at.follows_name ? new_line : " ");
+    for (auto each = first; each + 1 < starts_.size(); ++each)  // with its comma, without the space
+      text_.append(members, starts_[each] - begin, starts_[each + 1] - starts_[each] - 1).append(new_line);
+    text_.append(members, starts_.back() - begin).append(" ");
+    ++broken_;
+  }
+
+  layout how_;
+  std::string text_;
+  // Of all structs and lists that are being written, the innermost last:
+  std::vector<capnp::StructSchema::Field> fields_;
+  std::vector<std::size_t> starts_;  // of their members, in the text
+  std::size_t broken_ = 0;           // how many have got lines of their own
+};
+
+/// `read` gives the value, and may throw kj::Exception.
+result<std::string> encoded(json_text::layout how, capnp::Type type, const auto& read) {
+  try {
+    return json_text(how).of(read(), type);
+  } catch (const kj::Exception& problem) {
+    return error{code::data_loss, "the results cannot be written as JSON: " + wire::reason_of(problem)};
+  }
+}
+
+}  // namespace
+
+result<std::string> to_json_text(capnp::DynamicStruct::Reader results) {
+  return encoded(json_text::layout::for_people, results.getSchema(), [&] { return results; });
+}
+
+result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type) {
+  return encoded(json_text::layout::line, type, [&] {
+    return type.isStruct() ? value_reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
+           : type.isList() ? value_reader(item.getAs<capnp::DynamicList>(type.asList()))
+           : type.isText() ? value_reader(item.getAs<capnp::Text>())
+                           : value_reader(item.getAs<capnp::Data>());
+  });
+}
+
+}  // namespace troupe::reflection
