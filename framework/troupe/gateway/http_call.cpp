@@ -21,6 +21,7 @@ namespace troupe::gateway {
 namespace {
 
 constexpr std::size_t first_piece = 512;
+constexpr std::size_t at_once_max = 16 << 10;
 
 enum class reading : std::uint8_t { done, too_long, too_slow };
 
@@ -36,6 +37,18 @@ kj::Promise<reading> read_all(kj::AsyncInputStream& from, std::string& into, std
         if (got < piece) return reading::done;
         return read_all(from, into, most);
       });
+}
+
+/// A short one whose length is said is read in one go; a longer one gets memory as its bytes come.
+kj::Promise<reading> read_whole(kj::AsyncInputStream& from, std::string& into, std::size_t most) {
+  KJ_IF_MAYBE (length, from.tryGetLength()) {
+    if (*length > most) return reading::too_long;
+    if (*length <= at_once_max) {
+      into.resize(*length);
+      return from.read(into.data(), into.size(), into.size()).then([](std::size_t) { return reading::done; });
+    }
+  }
+  return read_all(from, into, most);
 }
 
 }  // namespace
@@ -108,8 +121,7 @@ kj::Promise<std::optional<reply>> http_call::read_body() {
   const auto within = in_.how.body_within;
   auto too_late =
       in_.timer.afterDelay(to_micros(within) * kj::MICROSECONDS).then([] { return reading::too_slow; });
-  const bool fits = body_.tryGetLength().orDefault(0) <= in_.how.body_max;
-  return (fits ? read_all(body_, text_, in_.how.body_max) : reading::too_long)
+  return read_whole(body_, text_, in_.how.body_max)
       .exclusiveJoin(kj::mv(too_late))
       .then([this, within](reading how) -> std::optional<reply> {
         if (how == reading::too_long)

@@ -48,7 +48,23 @@ std::optional<reply> read_query(const kj::Url& from, request& into) {
   return std::nullopt;
 }
 
+/// "/shop.Cart/get", as nearly all are: with nothing to decode, or to resolve.
+bool read_plain_url(std::string_view url, request& into) {
+  const auto is_name = [](std::string_view part) {
+    return !part.empty() && part.front() != '.' && part.find_first_of("/?#%") == std::string_view::npos;
+  };
+  const auto second = url.find('/', 1);
+  if (!url.starts_with('/') || second == std::string_view::npos) return false;
+  const auto service = url.substr(1, second - 1);
+  const auto method = url.substr(second + 1);
+  if (!is_name(service) || !is_name(method)) return false;
+  into.service = service;
+  into.method = method;
+  return true;
+}
+
 std::optional<reply> read_url(kj::StringPtr url, request& into) {
+  if (read_plain_url(view(url), into)) return std::nullopt;
   auto parsed = kj::Url::tryParse(url, kj::Url::HTTP_REQUEST);
   KJ_IF_MAYBE (where, parsed) {
     if (where->path.size() == 2) {
@@ -100,9 +116,9 @@ std::optional<reply> read_headers(const kj::HttpHeaders& headers, const header_n
   into.form = form_wanted(headers, names);
   into.last_event = header(headers, names.last_event);
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-    const auto key = lower(view(name));
-    if (key.starts_with(metadata_prefix) && key.size() > metadata_prefix.size())
-      into.metadata.emplace_back(key.substr(metadata_prefix.size()), std::string(view(value)));
+    const auto prefix = metadata_prefix.size();
+    if (name.size() > prefix && lower(view(name).substr(0, prefix)) == metadata_prefix)
+      into.metadata.emplace_back(lower(view(name).substr(prefix)), std::string(view(value)));
   });
   return std::nullopt;
 }
