@@ -1,8 +1,9 @@
 // What open streams cost: memory at the replica that has them and at their reader, and time while nothing
 // happens.
 //
-//   tools/bench_open_streams --streams 10000           nothing comes by them
-//   tools/bench_open_streams --streams 10000 --unread  each has as much to say as it may, and nobody reads
+//   tools/bench_open_streams --streams 10000             nothing comes by them
+//   tools/bench_open_streams --streams 10000 --sleeping  and each handler has a timer of its own
+//   tools/bench_open_streams --streams 10000 --unread    each has as much to say as it may, and nobody reads
 #include <cstdio>
 #include <filesystem>
 #include <local_cluster/local_cluster.hpp>
@@ -33,7 +34,7 @@ struct usage {
 
 usage usage_of(pid_t process) { return {bench::memory_of(process).resident / 1024, bench::cpu_of(process)}; }
 
-result<void> measure(unsigned streams, bool unread, const std::filesystem::path& folder) {
+result<void> measure(unsigned streams, bool unread, bool sleeping, const std::filesystem::path& folder) {
   const auto program =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_open_streams_server";
   const local::cluster_file plan{
@@ -46,10 +47,10 @@ result<void> measure(unsigned streams, bool unread, const std::filesystem::path&
   const auto replica = cluster->nodes().front().process.pid;
   const auto both = [&] { return std::pair(usage_of(replica), usage_of(::getpid())); };
 
-  std::vector<decltype(source.watch(unread).wait())> open;
+  std::vector<decltype(source.watch(unread, sleeping).wait())> open;
   open.reserve(streams);
   const auto open_one = [&]() -> result<void> {
-    auto one = source.watch(unread).wait();
+    auto one = source.watch(unread, sleeping).wait();
     if (!one) return error{one.error().code, one.error().text};
     if (!unread && !one.next().wait()) return {code::unavailable, "a stream ended at once"};
     open.push_back(std::move(one));
@@ -81,13 +82,15 @@ result<void> measure(unsigned streams, bool unread, const std::filesystem::path&
 int main(int argc, char** argv) {
   unsigned streams = 10'000;
   bool unread = false;
+  bool sleeping = false;
   CLI::App app("What streams cost that are open while nothing comes by them, or nobody reads them.");
   app.add_option("--streams", streams, "how many")->check(CLI::Range(100, 100'000))->capture_default_str();
   app.add_flag("--unread", unread, "each has as much to say as it may, and nobody reads");
+  app.add_flag("--sleeping", sleeping, "each handler waits by a timer of its own");
   CLI11_PARSE(app, argc, argv);
   const auto folder =
       std::filesystem::temp_directory_path() / ("troupe-bench-streams-" + std::to_string(::getpid()));
-  if (const auto done = measure(streams, unread, folder); !done)
+  if (const auto done = measure(streams, unread, sleeping, folder); !done)
     return std::fprintf(stderr, "bench_open_streams: %s\n", done.error().text.c_str()), 1;
   return 0;
 }

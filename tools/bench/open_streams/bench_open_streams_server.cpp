@@ -1,5 +1,6 @@
 // The replica of the benchmark of open streams.
 #include <array>
+#include <coroutine>
 #include <cstddef>
 
 #include <troupe/troupe.hpp>
@@ -21,7 +22,8 @@ class source_service final : public bench::SourceService {
     };
     co_await send(1);
     while (params.getFloods()) co_await send(long_item.size());
-    while (true) co_await ctx.sleep(1h);
+    while (params.getSleeps()) co_await ctx.sleep(1h);
+    co_await std::suspend_always{};
   }
 };
 
