@@ -41,8 +41,9 @@ bool shortlist::holds(double seconds, std::uint64_t changes, time_point now) con
 }
 
 void shortlist::refresh(const estimates& at) {
-  const double since = at.now().seconds - looked_;
-  looked_ = at.now().seconds;
+  // A clock is read once for many things, so this reading may be older than the last one.
+  const double since = std::max(at.now().seconds - looked_, 0.);
+  looked_ = std::max(looked_, at.now().seconds);
   for (const replica_index i : changed_) {
     is_changed_[i] = 0;
     if (scores_[i] != scoreboard::out) scores_.set(i, at.computed_score(i));
