@@ -26,4 +26,5 @@ foreach(part interface_view schema_nodes schema_text secrets)
 endforeach()
 
 troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe::wire troupe::membership troupe::transport)
+target_include_directories(fuzz_seeds PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 add_dependencies(fuzzers fuzz_seeds)

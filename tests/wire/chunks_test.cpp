@@ -128,18 +128,18 @@ TEST_CASE("what is a little longer than some chunks takes no further one") {
 TEST_CASE("of chunks that are offered together, those that have not begun are overtaken") {
   constexpr auto one = wire::chunk_bytes;
   using taken_and_gone = std::pair<std::size_t, std::size_t>;
-  for (const auto& [taken, gone] : {taken_and_gone{0, one},
-                                    {7, one},
-                                    {one, one},
-                                    {one + 1, 2 * one},
-                                    {3 * one + 16, 4 * one},
-                                    {5 * one, 4 * one}}) {
-    CAPTURE(taken);
+  for (const auto& each : {taken_and_gone{0, one},
+                           {7, one},
+                           {one, one},
+                           {one + 1, 2 * one},
+                           {3 * one + 16, 4 * one},
+                           {5 * one, 4 * one}}) {
+    CAPTURE(each.first);
     chunk_writer out;
     std::vector<std::byte> link;
     const letter slow(1'000'000, 1);
     out.add(*slow.message, slow.message, 0);
-    CHECK(append_next(out, link, 4, taken) == gone);
+    CHECK(append_next(out, link, 4, each.first) == each.second);
     wire::append_frame(link, *letter(10, 2).message);
     while (!out.empty()) append_next(out, link, 4);
     other_end end;
