@@ -191,7 +191,9 @@ void link::catch_up() {
 
 io_result link::write_some() {
   auto put = write_out();
-  auto left = turns_.since_short >= quiet_after ? wire::chunk_offer::chunks_max : 1;
+  // Where each chunk takes a write of its own, only streams gain by several in a turn.
+  const bool gains = connection_->forgets_untaken() || long_.empty();
+  auto left = gains && turns_.since_short >= quiet_after ? wire::chunk_offer::chunks_max : 1;
   while (left > 0 && has_parts() && put.outcome == io_result::status::ok) {
     wire::chunk_offer offer(connection_->forgets_untaken() ? left : 1);
     put = write_chunks(offer);
