@@ -20,6 +20,17 @@ TEST_CASE("the dynamic score keeps a key at its owner until the owner is busier 
   CHECK(it.pick(what).replica != owner);
 }
 
+TEST_CASE("a key leaves an owner that returns errors for four calls in five, although it is not ejected") {
+  bench fixture(4);
+  fixture.warm(10ms);
+  const replica_index owner = fixture.pick(keyed(99)).replica;
+  for (int i = 0; i < 50; ++i)
+    for (replica_index replica = 0; replica < 4; ++replica)
+      fixture.serve(replica, 10ms, replica == owner && i % 5 != 0 ? outcome::error : outcome::success);
+  CHECK(fixture.pick(keyed(99)).replica != owner);
+  CHECK_FALSE(fixture.seen().is_barred(owner));
+}
+
 TEST_CASE("equal scores are broken uniformly") {
   bench it(5);
   it.warm();

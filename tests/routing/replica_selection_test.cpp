@@ -189,8 +189,10 @@ TEST_CASE("a link that does not come up delays only a new router's first calls, 
 
 // --- Each cause of ejection is needed (decision 25) -----------------------------------------------------
 
-TEST_CASE("ejection moves the keys of a faulty replica, which the score alone does not") {
-  options without;
+TEST_CASE("ejection moves the keys of a faulty replica, which consistent hashing alone does not") {
+  options with;
+  with.policy = balance::policy_kind::consistent_hash;
+  options without = with;
   replica_fault fault;
   SUBCASE("consecutive failures") {
     fault = {.code = code::internal};
@@ -209,7 +211,7 @@ TEST_CASE("ejection moves the keys of a faulty replica, which the score alone do
     cluster.run({{.rate = 50, .end = 120s, .work = 5ms, .safety = rpc::safety::unsafe, .keys = 1000}});
     return cluster.share_of([](const call_record& call) { return call.failed || call.latency > 100ms; });
   };
-  const double with_cause = failed_or_slow({});
+  const double with_cause = failed_or_slow(with);
   const double without_cause = failed_or_slow(without);
   MESSAGE("failed or slower than 100 ms: ", 100 * with_cause, "% with, ", 100 * without_cause, "% without");
   CHECK(without_cause > 1.1 * with_cause);

@@ -15,7 +15,8 @@ constexpr std::array all_weights = {
                               "Of the requests there for each that can be served at once."),
     option_of<&weights::zone>("zone", at_least(0), "Of the distance."),
     option_of<&weights::affinity>("affinity", at_least(0),
-                                  "Of not being the owner of the call's affinity key."),
+                                  "The preference for the owner of the call's affinity key. From 0.5 on, the "
+                                  "key stays at its owner however slow that is."),
     option_of<&weights::suspected>("suspected", at_least(0),
                                    "Of a node that membership suspects, or that is degraded."),
 };

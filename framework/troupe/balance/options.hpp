@@ -18,7 +18,9 @@ struct weights {
   double cost = 1;
   double load = .1875;
   double zone = .125;
-  double affinity = .5;
+  /// The cost term of a replica exceeds the median's by less than cost / 2. With a weight of that size, no
+  /// latency or error rate could move a key. This one moves it at about seven times the median cost.
+  double affinity = .35;
   double suspected = 1;
 
   static option_list<weights> list();
