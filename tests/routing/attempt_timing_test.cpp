@@ -44,6 +44,22 @@ TEST_CASE("an attempt has stalled after the time for unknown methods, or a third
   CHECK(it.stall() == 1ms);
 }
 
+TEST_CASE("a timeout counts against a replica only if its queue does not explain it") {
+  timing_fixture fixture;
+  fixture.practise();
+  const auto send_and_wait = [&](int calls) {
+    fixture.out.clear();
+    for (int i = 0; i < calls; ++i) fixture.calls.begin(fixture.spec(), fixture.now, fixture.out);
+    call_state call;
+    call.spec = fixture.spec();
+    call.states.emplace_back().picked.life = fixture.echo_state().replicas.life_of(0);
+    call.records.emplace_back().started = fixture.now;
+    return had_enough_time(call, 0, fixture.echo_state(), fixture.now + 100ms);
+  };
+  CHECK(send_and_wait(1));
+  CHECK_FALSE(send_and_wait(20));  // each takes 10 ms
+}
+
 TEST_CASE("where round trips were measured, it has stalled after several times their p99") {
   timing_fixture it;
   it.practise();

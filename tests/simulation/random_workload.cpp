@@ -13,7 +13,6 @@ namespace troupe::simulator::test {
 
 namespace {
 
-enum class balancer : std::uint8_t { round_robin, random };
 enum class pattern : std::uint8_t { poisson, bursts, closed_loop };
 enum class work_distribution : std::uint8_t { constant, exponential, heavy_tail, sometimes_awaits };
 
@@ -55,12 +54,7 @@ class generator {
     if (one_in(4)) insert_idle_gap(length);
     if (one_in(4)) make_first_call_slow();
 
-    // One assignment of calls to servers can be lucky, for example if no short call happens to queue behind a
-    // rare long one. No other balancer could meet timeouts that are fitted to that assignment.
-    for (int i = 0; i < 10; ++i) {
-      run_fifo_reference(balancer::round_robin);
-      run_fifo_reference(balancer::random);
-    }
+    run_fifo_reference();
     assign_timeouts();
     fill_scenario(base_work);
     result_.description = description_.str();
@@ -144,8 +138,8 @@ class generator {
     description_ << "; cold start";
   }
 
-  /// FIFO servers that reject nothing. For round robin, each flow has its own random order of the servers.
-  void run_fifo_reference(balancer policy) {
+  /// FIFO servers that reject nothing. Each flow visits them round robin, in its own random order.
+  void run_fifo_reference() {
     const auto& scenario = result_.scenario;
     using arrival = std::pair<duration, std::size_t>;
     std::priority_queue<arrival, std::vector<arrival>, std::greater<>> arrivals;
@@ -164,8 +158,7 @@ class generator {
       arrivals.pop();
       auto& order = orders[next.flow];
       std::rotate(order.begin(), order.begin() + 1, order.end());
-      auto& server_free_at =
-          free_at[policy == balancer::round_robin ? order.front() : random_.below(scenario.servers.count)];
+      auto& server_free_at = free_at[order.front()];
       server_free_at = std::max(server_free_at, sent) + from_seconds(next.request.work);
       const auto answered = server_free_at + next.request.awaits + scenario.network.round_trip;
       auto& longest = flows_[next.flow].longest_fifo_latency;
@@ -215,6 +208,6 @@ class generator {
 
 }  // namespace
 
-random_workload make_feasible_workload(std::uint64_t seed) { return generator(seed).make(); }
+random_workload make_random_workload(std::uint64_t seed) { return generator(seed).make(); }
 
 }  // namespace troupe::simulator::test

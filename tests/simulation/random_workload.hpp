@@ -13,8 +13,7 @@ struct random_workload {
   std::string description;
 };
 
-/// FIFO servers answer every call of the result within four fifths of its timeout, both behind round robin
-/// and behind a random balancer.
-random_workload make_feasible_workload(std::uint64_t seed);
+/// FIFO servers behind round robin answer every call of the result within four fifths of its timeout.
+random_workload make_random_workload(std::uint64_t seed);
 
 }  // namespace troupe::simulator::test

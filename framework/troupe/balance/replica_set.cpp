@@ -188,6 +188,11 @@ bool replica_set::keeps_up(replica_index replica, std::uint32_t group, duration 
   return evidence_.of(replica).reported >= 0 && quiet <= within && at(group).latency(replica) <= within;
 }
 
+duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
+  const estimates expected = at(group);
+  return from_seconds(expected.depth(replica) * expected.now().service);
+}
+
 double replica_set::hot(std::uint32_t group) const {
   const method_evidence* of = evidence_.find_method(group);
   return of != nullptr ? of->at().hot : 0;

@@ -111,6 +111,9 @@ class replica_set {
   /// Whether the replica has told of itself within `lately`, and is expected to answer sooner than that, as
   /// of the group's last pick.
   bool keeps_up(replica_index replica, std::uint32_t group, duration lately, time_point now) const;
+  /// How long a replica of median speed would take for the requests that are expected at `replica`.
+  /// REQUIRES: the group has been picked for.
+  duration queue_time(replica_index replica, std::uint32_t group) const;
   /// Share of the replicas that have more than one request waiting per worker, in [0, 1].
   double hot(std::uint32_t group) const;
   /// Since the start, over all method groups.

@@ -39,6 +39,15 @@ bool is_long_work(const call_state& call, const service_state& service, duration
   return true;
 }
 
+bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
+                     time_point now) {
+  const attempt_state& state = call.states[attempt];
+  const duration p99 = service.replicas.p99_round_trip(call.group());
+  if (p99 <= 0s || !is_replica_there(state, service)) return false;
+  const duration queue_time = service.replicas.queue_time(state.picked.replica, call.group());
+  return now - call.records[attempt].started >= 2 * std::max(p99, queue_time);
+}
+
 first_look first_look_at(const options& settings, const call_state& call, const service_state& service,
                          time_point now) {
   if (call.has_owner) return {};

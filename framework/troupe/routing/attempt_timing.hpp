@@ -21,6 +21,11 @@ duration stall_after(const options& settings, const call_state& call, const serv
 /// under way.
 bool is_long_work(const call_state& call, const service_state& service, duration lately, time_point now);
 
+/// Whether an attempt that timed out counts as a failure of its replica. It does if it had twice the method's
+/// p99, and twice the time that the replica's queue takes. An overloaded replica is not a faulty one.
+bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
+                     time_point now);
+
 /// When to look at an attempt that begins now and is the call's only one.
 struct first_look {
   time_point at = never;      // never: no second attempt may run beside this one, as the method declares

@@ -244,13 +244,11 @@ void call_book::expire(call_state& call, time_point now, actions& out) {
   const bool reached = call.reached() > 0 || call.bounced;
   const bool refused = !reached && call.excused > 0;
   service_state& service = service_of(call);
-  const duration usual = service.replicas.p99_round_trip(call.group());
   for (std::size_t i = 0; i < call.states.size(); ++i) {
     if (!call.states[i].under_way) continue;
     call.records[i].code = code::deadline_exceeded;
     call.records[i].note = "no answer by the deadline";
-    // One in a hundred takes as long where all is well: a deadline of that order says nothing of the replica.
-    const bool had_time = usual > 0s && now - call.records[i].started >= 2 * usual;
+    const bool had_time = had_enough_time(call, i, service, now);
     if (!call.is_pinned())
       service.throttle_for(call.spec).unanswered(call.spec.traits.criticality_or_normal(),
                                                  call.records[i].started, now);
