@@ -60,6 +60,12 @@ TEST_CASE("a timeout counts against a replica only if its queue does not explain
   CHECK_FALSE(send_and_wait(20));  // each takes 10 ms
 }
 
+TEST_CASE("a replica with a free worker has no queue that could explain a timeout") {
+  timing_fixture fixture;
+  fixture.practise();
+  CHECK(fixture.echo_state().replicas.queue_time(0, 0) == 0s);
+}
+
 TEST_CASE("where round trips were measured, it has stalled after several times their p99") {
   timing_fixture it;
   it.practise();

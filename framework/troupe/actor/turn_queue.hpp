@@ -73,7 +73,7 @@ class turn_queue {
 
   void count_step() { steps_.store(steps() + 1, std::memory_order_relaxed); }
   std::uint64_t steps() const { return steps_.load(std::memory_order_relaxed); }
-  /// True while the actor is being constructed, is in a turn, or holds requests that it has not started.
+  /// True while the actor is being constructed, is in a turn, or holds requests that it could start now.
   void set_active(bool active) { active_.store(active, std::memory_order_relaxed); }
   bool has_work() const { return active_.load(std::memory_order_relaxed) || inbox_.size() > 0; }
 

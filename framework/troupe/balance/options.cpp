@@ -15,8 +15,8 @@ constexpr std::array all_weights = {
                               "Of the requests there for each that can be served at once."),
     option_of<&weights::zone>("zone", at_least(0), "Of the distance."),
     option_of<&weights::affinity>("affinity", at_least(0),
-                                  "The preference for the owner of the call's affinity key. From 0.5 on, the "
-                                  "key stays at its owner however slow that is."),
+                                  "The preference for the owner of the call's affinity key. From 0.5 on, "
+                                  "latency and errors alone do not move a key."),
     option_of<&weights::suspected>("suspected", at_least(0),
                                    "Of a node that membership suspects, or that is degraded."),
 };

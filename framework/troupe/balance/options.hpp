@@ -18,8 +18,8 @@ struct weights {
   double cost = 1;
   double load = .1875;
   double zone = .125;
-  /// The cost term of a replica exceeds the median's by less than cost / 2. With a weight of that size, no
-  /// latency or error rate could move a key. This one moves it at about seven times the median cost.
+  /// Keep it below cost / 2, which is the most that a replica's cost term can exceed the median's. Otherwise
+  /// no latency or error rate moves a key until its owner is ejected.
   double affinity = .35;
   double suspected = 1;
 

@@ -190,7 +190,7 @@ bool replica_set::keeps_up(replica_index replica, std::uint32_t group, duration 
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
   const estimates expected = at(group);
-  return from_seconds(expected.depth(replica) * expected.now().service);
+  return from_seconds((expected.depth(replica) - 1) * expected.now().service);
 }
 
 double replica_set::hot(std::uint32_t group) const {

@@ -111,7 +111,7 @@ class replica_set {
   /// Whether the replica has told of itself within `lately`, and is expected to answer sooner than that, as
   /// of the group's last pick.
   bool keeps_up(replica_index replica, std::uint32_t group, duration lately, time_point now) const;
-  /// How long a replica of median speed would take for the requests that are expected at `replica`.
+  /// How long a request would wait at `replica` if that worked at the median speed; 0 if a worker is free.
   /// REQUIRES: the group has been picked for.
   duration queue_time(replica_index replica, std::uint32_t group) const;
   /// Share of the replicas that have more than one request waiting per worker, in [0, 1].
