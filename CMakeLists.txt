@@ -1,5 +1,4 @@
-# Troupe: one target a room (framework/troupe/<room>), troupe::troupe over all; see README.md.
-#
+# Troupe. framework/docs/architecture.md describes the tree.
 # Options: TROUPE_TESTS, TROUPE_EXAMPLES, TROUPE_TOOLS, TROUPE_INSTALL (on when this is the top-level project),
 # TROUPE_BENCHMARKS (off), TROUPE_FUZZ (off; clang), TROUPE_WERROR (off).
 cmake_minimum_required(VERSION 3.25)
@@ -8,8 +7,8 @@ project(troupe VERSION 0.1.0 LANGUAGES CXX
 
 option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_EXAMPLES "Build the examples and the demo" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_BENCHMARKS "Add the target `benchmarks`: see tools/bench_echo" OFF)
-option(TROUPE_FUZZ "Add the target `fuzzers`, for clang: see tools/fuzz" OFF)
+option(TROUPE_BENCHMARKS "Add the target `benchmarks`: see tools/bench" OFF)
+option(TROUPE_FUZZ "Add the target `fuzzers`, for clang: see tools/checks/fuzz" OFF)
 option(TROUPE_TOOLS "Build the command troupe and the simulator" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_INSTALL "Have rules for installing and for the Debian packages" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
@@ -25,21 +24,25 @@ find_package(CapnProto 0.9.2 REQUIRED)
 find_package(xxHash REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(spdlog 1.10 REQUIRED)
-find_package(prometheus-cpp REQUIRED)
-find_package(systemd REQUIRED)
-find_package(SQLite3 3.35 REQUIRED)
-find_package(PostgreSQL REQUIRED)
 find_package(tomlplusplus 3.3 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(tsl-robin-map REQUIRED)
 
+# For the optional components. The tests cover all of them.
+if(TROUPE_TESTS)
+  set(required_by_tests REQUIRED)
+endif()
+find_package(prometheus-cpp QUIET ${required_by_tests})
+find_package(SQLite3 3.35 QUIET ${required_by_tests})
+find_package(PostgreSQL QUIET ${required_by_tests})
+
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-# What is installed belongs to libtroupe-dev unless it names another COMPONENT: tools/shipping/debian.cmake has them.
+# What is installed belongs to libtroupe-dev unless it names another COMPONENT: tools/packaging/debian.cmake has them.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
 # troupe_add_idl: the function that outside projects get too.
-include("${PROJECT_SOURCE_DIR}/tools/capnpc_troupe/TroupeAddIdl.cmake")
+include("${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake")
 
 add_subdirectory(idl)
 add_subdirectory(framework)
@@ -61,5 +64,5 @@ endif()
 
 if(TROUPE_INSTALL)
   include("${PROJECT_SOURCE_DIR}/framework/cmake/install.cmake")
-  include("${PROJECT_SOURCE_DIR}/tools/shipping/debian.cmake")
+  include("${PROJECT_SOURCE_DIR}/tools/packaging/debian.cmake")
 endif()

@@ -1,23 +1,22 @@
 # Each example is a folder with a README, a cluster file and a test that runs it. starter is a project of its own,
-# which `troupe new` writes and tests/package builds.
-add_subdirectory(bank)
-add_subdirectory(feed)
-add_subdirectory(hello)
-add_subdirectory(policy)
-add_subdirectory(search)
-add_subdirectory(shop)
+# which `troupe new` writes and tests/end_to_end/package builds.
+set(examples feed hello policy search shop)
+if(TARGET troupe::sqlite)
+  list(APPEND examples bank)
+endif()
+foreach(example IN LISTS examples)
+  add_subdirectory(${example})
+endforeach()
 
 # Installed, an example is its folder with its programs in it, where `troupe up` looks first.
 if(TROUPE_INSTALL)
   set(home "${CMAKE_INSTALL_LIBDIR}/troupe/examples")
-  foreach(example bank feed hello policy search shop)
+  foreach(example IN LISTS examples)
     install(DIRECTORY ${example} DESTINATION "${home}" COMPONENT examples PATTERN .troupe EXCLUDE)
     get_directory_property(targets DIRECTORY ${example} BUILDSYSTEM_TARGETS)
     foreach(target IN LISTS targets)
       get_target_property(kind ${target} TYPE)
       if(kind STREQUAL "EXECUTABLE")
-        # It comes before the rooms, so nothing is taken from these: the tests of clusters run on what is shipped.
-        target_link_libraries(${target} PRIVATE troupe_shared)
         set_target_properties(${target} PROPERTIES INSTALL_RPATH "$ORIGIN/../../..")
         install(TARGETS ${target} DESTINATION "${home}/${example}" COMPONENT examples)
       endif()

@@ -1,59 +1,56 @@
-# The rooms, from the ground up, as rooms.txt has them; what each may include is written there, too.
+# The framework: one internal library for each module of layers.txt, and the components that applications link.
 
-# A room's sources are compiled together: calls within it are direct, which makes short remote ones 3% faster. That each
-# has its own includes is seen by tools/check.
+# A module is compiled as one translation unit, so that its headers are parsed once and calls within it are inlined.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# For shared libraries of whoever links them; calls within a library stay direct, and those to others take no detour by the linker's table.
+# The same objects go into static and shared libraries. These options keep their calls direct in both.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition -fno-plt)
 
-# CAF takes 4 s and 400 MB a translation unit: the rooms that include it share one precompiled header.
-troupe_add_precompiled(troupe_caf_precompiled
-  HEADERS
-    <caf/all.hpp> <caf/io/middleman.hpp> <caf/io/network/default_multiplexer.hpp>
-    <capnp/message.h> <capnp/serialize.h> <spdlog/spdlog.h>
-  LINKS CAF::core CAF::io CapnProto::capnp spdlog::spdlog)
+include(TroupeModules)
+troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS rooms.txt)
-file(STRINGS rooms.txt rows REGEX "^[a-z_]+ *[|]")
-foreach(row IN LISTS rows)
-  string(REGEX MATCH "^[a-z_]+" room "${row}")
-  if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/troupe/${room}/CMakeLists.txt")
-    add_subdirectory(troupe/${room})
-  endif()
-endforeach()
+# These run only at startup or for an operator.
+troupe_optimize_lightly(troupe_config troupe_admin troupe_node)
 
-# service/task.hpp makes a missing co_return an error with a pragma, but GCC forgets pragmas in precompiled headers.
-set(missing_return_is_error $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
+# The admin service's stubs come from Troupe's own compiler plugin. They are placed next to what idl/ generates.
+set(idl_root "${PROJECT_SOURCE_DIR}/idl")
+set(generated_root "${PROJECT_BINARY_DIR}/idl/generated")
+set(admin_stubs "${generated_root}/troupe/admin.troupe.hpp" "${generated_root}/troupe/admin.troupe.cpp")
+add_custom_command(
+  OUTPUT ${admin_stubs}
+  COMMAND "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:capnpc-troupe>:${generated_root}"
+    "--src-prefix=${idl_root}" -I "${idl_root}" "${idl_root}/troupe/admin.capnp"
+  DEPENDS capnpc-troupe "${idl_root}/troupe/admin.capnp" "${idl_root}/troupe/annotations.capnp"
+  COMMENT "Generating admin.troupe.hpp"
+  VERBATIM)
+set_source_files_properties(${admin_stubs} PROPERTIES COMPILE_OPTIONS -w)
+target_sources(troupe_admin PRIVATE ${admin_stubs})
+troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
-# What an application links in this build: the rooms, statically.
-add_library(troupe_troupe INTERFACE)
-add_library(troupe::troupe ALIAS troupe_troupe)
-target_link_libraries(troupe_troupe INTERFACE troupe::node)
-target_compile_options(troupe_troupe INTERFACE ${missing_return_is_error})
-target_sources(troupe_troupe INTERFACE
-  FILE_SET HEADERS BASE_DIRS "${CMAKE_CURRENT_SOURCE_DIR}" FILES troupe/troupe.hpp)
-
-# What it links by the same name where Troupe is installed: libtroupe.so, of the same objects.
-if(TROUPE_INSTALL)
-  get_property(objects GLOBAL PROPERTY TROUPE_OBJECTS)
-  add_library(troupe_shared SHARED ${objects})
-  target_compile_features(troupe_shared PUBLIC cxx_std_20)
-  target_compile_options(troupe_shared INTERFACE ${missing_return_is_error})
-  target_link_libraries(troupe_shared
-    PUBLIC CAF::core CAF::io CapnProto::capnp CapnProto::capnp-rpc spdlog::spdlog
-    PRIVATE troupe::node)
-  # Calls from room to room are as direct as in a program. Variables stay one for the library and its user. Those of
-  # threads keep the general model: they are too large for the room that dlopen has for the faster one.
-  target_link_options(troupe_shared PRIVATE LINKER:-Bsymbolic-functions)
-  # Before 1.0, a minor version may change the interface.
-  set_target_properties(troupe_shared PROPERTIES OUTPUT_NAME troupe EXPORT_NAME troupe LINKER_LANGUAGE CXX
-    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
-  install(TARGETS troupe_shared EXPORT troupe
-    LIBRARY COMPONENT runtime NAMELINK_COMPONENT development
-    INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-  install(FILES troupe/troupe.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
+if(TARGET troupe_gateway)
+  # The dashboard's files are embedded, so that the library needs nothing beside it.
+  set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/src/gateway/dashboard")
+  file(GLOB dashboard_files CONFIGURE_DEPENDS "${dashboard}/static/*")
+  add_custom_command(OUTPUT dashboard_files.cpp
+    COMMAND "${CMAKE_COMMAND}" -D to=dashboard_files.cpp -D "folder=${dashboard}/static" -P "${dashboard}/embed_page.cmake"
+    DEPENDS "${dashboard}/embed_page.cmake" ${dashboard_files}
+    COMMENT "Embedding the dashboard"
+    VERBATIM)
+  target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
+  target_link_libraries(troupe_gateway PUBLIC CapnProto::kj-async CapnProto::kj-http CapnProto::kj-tls)
+  troupe_optimize_lightly(troupe_telemetry_exporters)
 endif()
+
+troupe_add_component(gateway MODULES gateway telemetry_exporters
+  LINKS CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core OpenSSL::SSL)
+troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
+troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
+troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)
+# All other modules.
+troupe_add_core_component(LINKS CAF::core CAF::io OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
+
+troupe_install(DIRECTORY include/troupe DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")

@@ -1,4 +1,4 @@
-# troupe::idl: what Cap'n Proto's own C++ plugin makes of idl/troupe, included as <troupe/call.capnp.h>.
+# troupe_idl: what Cap'n Proto's own C++ plugin makes of idl/troupe, included as <troupe/call.capnp.h>.
 # Adding a schema: put its name in the list.
 set(schemas annotations call gossip recording admin gateway stored)
 
@@ -26,7 +26,6 @@ add_custom_command(
   VERBATIM)
 
 add_library(troupe_idl STATIC ${generated_sources})
-add_library(troupe::idl ALIAS troupe_idl)
 target_sources(troupe_idl PUBLIC
   FILE_SET HEADERS BASE_DIRS "${generated_root}" FILES ${generated_headers})
 target_compile_features(troupe_idl PUBLIC cxx_std_20)
@@ -37,4 +36,3 @@ set_target_properties(troupe_idl PROPERTIES SYSTEM ON CXX_CLANG_TIDY "")
 
 # The schemas lie beside the headers, where `import "/troupe/annotations.capnp"` looks.
 troupe_install(FILES ${generated_headers} ${schema_files} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
-set_property(GLOBAL APPEND PROPERTY TROUPE_OBJECTS $<TARGET_OBJECTS:troupe_idl>)

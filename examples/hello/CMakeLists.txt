@@ -1,6 +1,6 @@
 add_executable(hello_greeter greeter.cpp)
 troupe_add_idl(hello_greeter hello.capnp)
-target_link_libraries(hello_greeter PRIVATE troupe::troupe)
+target_link_libraries(hello_greeter PRIVATE troupe::troupe $<TARGET_NAME_IF_EXISTS:troupe::gateway>)
 
 add_executable(hello_greet greet.cpp)
 troupe_add_idl(hello_greet hello.capnp)

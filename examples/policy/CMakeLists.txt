@@ -1,7 +1,8 @@
+add_library(policy_api INTERFACE)
+troupe_add_idl(policy_api policy.capnp)
+
 add_executable(policy_desk desk.cpp)
-troupe_add_idl(policy_desk policy.capnp)
-target_link_libraries(policy_desk PRIVATE troupe::troupe)
+target_link_libraries(policy_desk PRIVATE policy_api troupe::troupe)
 
 add_executable(policy_ask ask.cpp)
-troupe_add_idl(policy_ask policy.capnp)
-target_link_libraries(policy_ask PRIVATE troupe::troupe)
+target_link_libraries(policy_ask PRIVATE policy_api troupe::troupe)

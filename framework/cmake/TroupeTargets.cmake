@@ -1,5 +1,5 @@
 # How this project's own targets are made: language level, warnings, compiler cache, linker; and
-# troupe_add_room, troupe_add_tool, troupe_add_test. Not installed.
+# troupe_add_tool, troupe_add_test. Not installed.
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -57,51 +57,13 @@ function(troupe_add_precompiled target)
   troupe_set_warnings(${target})
 endfunction()
 
-# troupe_add_room(<room> HEADERS <file>... [SOURCES <file>...] [LINKS <target>...] [PRIVATE_LINKS <target>...]
-#                 [PRECOMPILED <target>])
-#
-# The static library troupe_<room>, alias troupe::<room>. A room without sources
-# is an interface library. LINKS may be used in the room's headers, PRIVATE_LINKS only in its sources.
-# PRECOMPILED names the target whose precompiled header the room's sources start from.
-#
-# The rooms up to `node` are installed as one shared library. One that comes after it is installed as it is, and
-# links that library there in place of the rooms.
-function(troupe_add_room room)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "PRECOMPILED" "HEADERS;SOURCES;LINKS;PRIVATE_LINKS")
-  set(target troupe_${room})
-  if(TARGET troupe::node)
-    set(is_apart TRUE)
-    foreach(links arg_LINKS arg_PRIVATE_LINKS)
-      list(TRANSFORM ${links} REPLACE "^troupe::.+" "$<BUILD_INTERFACE:\\0>")
-    endforeach()
-    list(APPEND arg_LINKS $<INSTALL_INTERFACE:troupe_shared>)
-  endif()
-  if(arg_SOURCES)
-    add_library(${target} STATIC ${arg_SOURCES})
-    set(scope PUBLIC)
-    target_link_libraries(${target} PRIVATE ${arg_PRIVATE_LINKS})
-    troupe_set_warnings(${target})
-    if(arg_PRECOMPILED)
-      target_precompile_headers(${target} REUSE_FROM ${arg_PRECOMPILED})
+# troupe_optimize_lightly(<target>...): -O1 instead of -O2, for code whose speed does not matter. It compiles faster.
+function(troupe_optimize_lightly)
+  foreach(target IN LISTS ARGN)
+    if(NOT CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O0")
+      target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
     endif()
-  else()
-    add_library(${target} INTERFACE)
-    set(scope INTERFACE)
-  endif()
-  add_library(troupe::${room} ALIAS ${target})
-  target_sources(${target} ${scope}
-    FILE_SET HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/framework" FILES ${arg_HEADERS})
-  target_compile_features(${target} ${scope} cxx_std_20)
-  target_link_libraries(${target} ${scope} ${arg_LINKS})
-  if(is_apart)
-    set_target_properties(${target} PROPERTIES EXPORT_NAME ${room})
-    troupe_install(TARGETS ${target} EXPORT troupe FILE_SET HEADERS)
-  else()
-    troupe_install(FILES ${arg_HEADERS} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/${room}")
-    if(arg_SOURCES)
-      set_property(GLOBAL APPEND PROPERTY TROUPE_OBJECTS $<TARGET_OBJECTS:${target}>)
-    endif()
-  endif()
+  endforeach()
 endfunction()
 
 # troupe_add_tool(<executable> SOURCES <file>... [LINKS <target>...]): a program, in <build>/bin.
@@ -113,23 +75,23 @@ function(troupe_add_tool name)
 endfunction()
 
 # troupe_add_test(<name> [SOURCES <file>...] [LINKS <target>...] [LABEL <unit|cluster|...>] [SECONDS <limit>]
-#                 [SERIAL] [PRECOMPILED <target>])
+#                 [SERIAL] [OPTIMIZED])
 #
-# One doctest program, troupe_test_<name>, with the main of tests/main.cpp, registered as the ctest <name>.
-# SECONDS is when ctest gives up (default 60). SERIAL: nothing else runs beside it, for tests that measure
-# time or start many processes. What tests share is included as "routing/router_fixture.hpp". The
-# environment has TROUPE_BIN_DIR (where the programs are) and TROUPE_SOURCE_DIR.
+# Adds the doctest program troupe_test_<name>, and registers it as the ctest <name>. SECONDS is its timeout (default 60).
+# SERIAL runs it alone, for tests that start many processes. Test code is compiled without optimization, which is several
+# times faster; OPTIMIZED is for tests that compute a lot themselves. Shared fixtures are included by their path below
+# tests/. The environment has TROUPE_BIN_DIR (the programs' folder) and TROUPE_SOURCE_DIR.
 function(troupe_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL" "LABEL;SECONDS;PRECOMPILED" "SOURCES;LINKS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS")
   set(target troupe_test_${name})
   add_executable(${target} ${arg_SOURCES} $<TARGET_OBJECTS:troupe_test_main>)
   target_link_libraries(${target} PRIVATE ${arg_LINKS} doctest::doctest)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
   troupe_set_warnings(${target})
-  if(NOT arg_PRECOMPILED)
-    set(arg_PRECOMPILED troupe_test_precompiled)
+  if(NOT arg_OPTIMIZED)
+    target_compile_options(${target} PRIVATE -O0)
+    target_precompile_headers(${target} REUSE_FROM troupe_test_precompiled)
   endif()
-  target_precompile_headers(${target} REUSE_FROM ${arg_PRECOMPILED})
   add_test(NAME ${name} COMMAND ${target})
   if(NOT arg_LABEL OR arg_LABEL STREQUAL "unit")
     # What `ctest -L unit` runs, and nothing else, is built by --target unit_tests.

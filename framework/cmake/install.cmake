@@ -14,7 +14,7 @@ install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfig.cmake"
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake"
-  "${PROJECT_SOURCE_DIR}/tools/capnpc_troupe/TroupeAddIdl.cmake"
+  "${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")
 

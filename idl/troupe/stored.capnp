@@ -28,7 +28,7 @@ struct Actor {
 
 struct Directory {
   # The row of a service's name with "/directory" behind it, and the empty key. What it means stands in
-  # framework/troupe/ownership/directory.hpp.
+  # framework/src/virtual_actors/sharding/directory.hpp.
 
   replicas @0 :List(Replica);
   shards @1 :List(Holding);

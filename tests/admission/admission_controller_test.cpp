@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admission/admission_controller.hpp>
+#include "admission/admission_controller.hpp"
 
 namespace {
 
@@ -44,7 +44,7 @@ struct node_fixture {
   time_point now{1000s};
   admission_controller controller{1000, 7};
   service_admission service;
-  service_meter::begun started;
+  service_time_estimator::begun started;
   int meter_reads = 0;
 };
 
@@ -115,7 +115,7 @@ TEST_CASE("the memory limit covers all services of the node") {
   node_fixture node;
   auto other = serving_service();
   const auto admit_other = [&](std::size_t bytes) {
-    return node.controller.admit(other, {.bytes = bytes}, [] { return service_meter::begun{}; });
+    return node.controller.admit(other, {.bytes = bytes}, [] { return service_time_estimator::begun{}; });
   };
   CHECK(node.admit({.bytes = 700}).action == action::admit);
   CHECK(admit_other(301).rejection.reason == reject_reason::memory_limit);

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <troupe/admission/fair_share.hpp>
+#include "admission/fair_share.hpp"
 
 using namespace troupe;
 using admission::fair_share;

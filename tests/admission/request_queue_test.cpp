@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admission/request_queue.hpp>
+#include "admission/request_queue.hpp"
 #include <troupe/base/random.hpp>
 
 namespace {

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <troupe/admission/sample_window.hpp>
+#include "admission/sample_window.hpp"
 
 using namespace troupe;
 using admission::sample_window;

@@ -1,7 +1,7 @@
 // When a service instance counts as stuck, in virtual time.
 #include <doctest/doctest.h>
 
-#include <troupe/admission/stuck_detector.hpp>
+#include "admission/stuck_detector.hpp"
 
 using namespace troupe;
 

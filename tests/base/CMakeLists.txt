@@ -1,22 +1,22 @@
 troupe_add_test(base
   SOURCES
-    alarms_test.cpp
-    call_totals_test.cpp
+    deadline_set_test.cpp
+    method_metrics_test.cpp
     endpoint_test.cpp
-    fading_test.cpp
+    exp_decay_test.cpp
     field_count_test.cpp
     hash_test.cpp
     ids_test.cpp
-    latest_test.cpp
-    matches_test.cpp
+    ring_buffer_test.cpp
+    glob_test.cpp
     method_set_test.cpp
-    name_test.cpp
-    nearest_name_test.cpp
+    name_validation_test.cpp
+    did_you_mean_test.cpp
     option_list_test.cpp
     principal_test.cpp
-    printable_test.cpp
+    escape_test.cpp
     random_source_test.cpp
     result_test.cpp
     running_median_test.cpp
     time_test.cpp
-  LINKS troupe::base)
+  LINKS troupe_base)

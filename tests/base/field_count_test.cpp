@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/base/field_count.hpp>
+#include <troupe/detail/base/field_count.hpp>
 #include <troupe/base/time.hpp>
 
 // With linkage: clang takes the conversion to a type without it for one that is used and defined nowhere.

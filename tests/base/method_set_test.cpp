@@ -1,7 +1,7 @@
 // Which methods a replica has.
 #include <doctest/doctest.h>
 
-#include <troupe/base/method_set.hpp>
+#include <troupe/detail/base/method_set.hpp>
 
 using troupe::method_set;
 

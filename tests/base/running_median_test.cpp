@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include <troupe/base/running_median.hpp>
+#include "base/running_median.hpp"
 
 using namespace troupe;
 

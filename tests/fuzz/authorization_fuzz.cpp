@@ -5,10 +5,10 @@
 
 #include <fuzzer/FuzzedDataProvider.h>
 
-#include <troupe/wire/call.hpp>
+#include <troupe/detail/wire/call.hpp>
 #include <troupe/wire/frame.hpp>
 
-#include "admission/reference_authorization.hpp"
+#include "security/authorization/reference_authorization.hpp"
 #include "expect.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

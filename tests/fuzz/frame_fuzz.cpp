@@ -13,15 +13,15 @@
 #include <capnp/any.h>
 
 #include <troupe/gossip.capnp.h>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/catching_kj.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/gossip.hpp>
-#include <troupe/wire/hello.hpp>
-#include <troupe/wire/message.hpp>
-#include <troupe/wire/signals.hpp>
-#include <troupe/wire/stream.hpp>
-#include <troupe/wire/text.hpp>
+#include "membership/codec/gossip_codec.hpp"
+#include "wire/hello.hpp"
+#include <troupe/detail/wire/message.hpp>
+#include "wire/control_frames.hpp"
+#include <troupe/detail/wire/stream.hpp>
+#include "wire/text.hpp"
 
 #include "expect.hpp"
 
@@ -75,7 +75,7 @@ void look(std::string_view text) {
 /// What the codec has read of it again, once it was written.
 template <class What>
 wire::message_ptr said_again(const What& what) {
-  wire::short_frame frame(what);
+  wire::control_frame_builder frame(what);
   auto read = wire::open(wire::copy_to_frame(frame), wire::frame_limits{});
   expect(static_cast<bool>(read), "what was read can be written");
   return std::move(*read);
@@ -185,7 +185,7 @@ void look_at_frame(const wire::message& from) {
     case kind::load_answer:
       return look_at_load(from);
     case kind::item:
-      if (const auto said = wire::read_sync(from)) (void)wire::decode_sync(*said, wire::cluster_hash("fuzz"));
+      if (const auto said = wire::read_sync(from)) (void)membership::decode_sync(*said, membership::cluster_hash("fuzz"));
       if (const auto said = wire::read_item(from))
         look(said->of.value ^ said->content.targetSize().wordCount);
       return;

@@ -13,8 +13,8 @@
 #include <span>
 #include <utility>
 
-#include <troupe/membership/core.hpp>
-#include <troupe/wire/gossip.hpp>
+#include "membership/swim/swim.hpp"
+#include "membership/codec/gossip_codec.hpp"
 
 #include "expect.hpp"
 
@@ -26,7 +26,7 @@ struct piece {
 };
 static_assert(sizeof(piece) == 4);
 
-inline std::uint64_t cluster() { return wire::cluster_hash("fuzz"); }
+inline std::uint64_t cluster() { return membership::cluster_hash("fuzz"); }
 
 /// 10.0.0.<node>:7000
 inline endpoint address_of(std::uint8_t node) {
@@ -108,18 +108,18 @@ class gossip_stage {
   }
 
   static void check(const membership::sync_message& said) {
-    const auto bytes = wire::encode(said, cluster());
+    const auto bytes = membership::encode(said, cluster());
     expect(membership::size_bound(said) <= membership::sync_message_bytes_max, "a message keeps to its size");
     expect(bytes.size() <= membership::size_bound(said), "a message is no longer than it says");
-    const auto back = wire::decode_sync(bytes, cluster());
+    const auto back = membership::decode_sync(bytes, cluster());
     expect(back && *back == said, "a node's own message comes back as it was");
   }
 
   void settle() {
     for (const auto& send : out_.packets) {
-      const auto bytes = wire::encode(send.what, cluster());
+      const auto bytes = membership::encode(send.what, cluster());
       expect(bytes.size() <= settings_.packet_bytes_max, "a packet keeps to its size");
-      const auto back = wire::decode_packet(bytes, cluster());
+      const auto back = membership::decode_packet(bytes, cluster());
       expect(back && back->updates == send.what.updates, "a node's own packet comes back as it was");
     }
     out_.clear();
@@ -137,7 +137,7 @@ class gossip_stage {
   membership::options settings_ = settings();
   identity self_{{1}, {10}};
   time_point now_{};
-  membership::core core_{settings_, self_, "node-1", address_of(1), 42, now_};
+  membership::swim core_{settings_, self_, "node-1", address_of(1), 42, now_};
   membership::actions out_;
   std::optional<membership::sync_session> session_;
 };

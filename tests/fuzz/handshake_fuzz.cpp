@@ -1,4 +1,4 @@
-// The first bytes of a link, for whoever accepts it or has dialled: transport::tls_connection, with OpenSSL
+// The first bytes of a link, for whoever accepts it or has dialled: net::tls_transport_socket, with OpenSSL
 // behind it. Without the key nobody may come further than to speak plainly.
 #include <algorithm>
 #include <array>
@@ -8,18 +8,18 @@
 #include <span>
 #include <utility>
 
-#include <troupe/transport/tls_connection.hpp>
+#include "net/tls_transport_socket.hpp"
 
 #include "expect.hpp"
 
 namespace {
 
 using namespace troupe;
-using transport::io_result;
+using net::io_result;
 using status = io_result::status;
 
 /// Plays bytes, so many at a time, and ends.
-class tape final : public transport::connection {
+class tape final : public net::transport_socket {
  public:
   tape(std::span<const std::byte> all, std::size_t piece) : rest_(all), piece_(piece) {}
 
@@ -45,9 +45,9 @@ class tape final : public transport::connection {
   bool ready_ = true;
 };
 
-crypto::ring one_key() {
-  crypto::ring keys;
-  fuzz::expect(static_cast<bool>(keys.install(crypto::key::generate())), "a ring takes a key");
+security::keyring one_key() {
+  security::keyring keys;
+  fuzz::expect(static_cast<bool>(keys.install(security::key::generate())), "a ring takes a key");
   return keys;
 }
 
@@ -55,17 +55,17 @@ crypto::ring one_key() {
 
 // The first byte says who listens, the second how many bytes come at once.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static transport::tls shared(one_key());
+  static net::tls shared(one_key());
   if (size < 2) return 0;
   const auto bytes = std::as_bytes(std::span(data, size));
-  const auto which = data[0] % 2 == 0 ? transport::side::accepting : transport::side::dialling;
-  transport::tls_connection link(shared, std::make_unique<tape>(bytes.subspan(2), data[1] + std::size_t{1}),
+  const auto which = data[0] % 2 == 0 ? net::side::accepting : net::side::dialling;
+  net::tls_transport_socket link(shared, std::make_unique<tape>(bytes.subspan(2), data[1] + std::size_t{1}),
                                  which, {});
   auto now = link.establish();
   while (now.outcome == status::want_read) now = link.establish();
-  fuzz::expect(link.proven() == transport::proof::none, "nobody has the key");
+  fuzz::expect(link.proven() == net::proof::none, "nobody has the key");
   if (now.outcome != status::ok) return 0;
-  fuzz::expect(which == transport::side::accepting, "who dials speaks to nobody without it");
+  fuzz::expect(which == net::side::accepting, "who dials speaks to nobody without it");
   std::array<std::byte, 100> into{};
   while (now.outcome == status::ok || now.outcome == status::want_read) now = link.read(into);
   return 0;

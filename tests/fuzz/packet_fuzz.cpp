@@ -1,4 +1,4 @@
-// Gossip from the network: wire::decode_packet, and membership::core::receive with what comes of it.
+// Gossip from the network: membership::decode_packet, and membership::swim::receive with what comes of it.
 #include "gossip_stage.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -6,9 +6,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   fuzz::gossip_stage stage;
   fuzz::each_piece(std::as_bytes(std::span(data, size)), [&](auto millis, auto bytes) {
     stage.pass(millis);
-    const auto packet = wire::decode_packet(bytes, fuzz::cluster());
+    const auto packet = membership::decode_packet(bytes, fuzz::cluster());
     if (!packet) return;
-    const auto again = wire::decode_packet(wire::encode(*packet, fuzz::cluster()), fuzz::cluster());
+    const auto again = membership::decode_packet(membership::encode(*packet, fuzz::cluster()), fuzz::cluster());
     fuzz::expect(again && again->updates == packet->updates, "what is accepted can be said again");
     stage.receive(*packet);
   });

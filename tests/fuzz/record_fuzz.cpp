@@ -1,6 +1,6 @@
 // Rows from a store. An actor's is read without checks once it has been accepted, by whatever schema.
-#include <troupe/virtual_actors/records.hpp>
-#include <troupe/wire/catching_kj.hpp>
+#include "virtual_actors/records.hpp"
+#include <troupe/detail/wire/kj_errors.hpp>
 
 #include "expect.hpp"
 

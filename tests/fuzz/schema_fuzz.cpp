@@ -12,14 +12,14 @@
 #include <capnp/message.h>
 
 #include <troupe/admin.capnp.h>
-#include <troupe/base/printable.hpp>
-#include <troupe/gateway/openapi.hpp>
+#include "base/escape.hpp"
+#include "gateway/http/openapi.hpp"
 #include <troupe/reflection/json.hpp>
-#include <troupe/reflection/json_document.hpp>
-#include <troupe/reflection/schema_nodes.hpp>
-#include <troupe/reflection/schema_text.hpp>
-#include <troupe/reflection/secrets.hpp>
-#include <troupe/wire/catching_kj.hpp>
+#include "reflection/json_document.hpp"
+#include "reflection/schema_nodes.hpp"
+#include "reflection/schema_text.hpp"
+#include "reflection/redaction.hpp"
+#include <troupe/detail/wire/kj_errors.hpp>
 
 #include "expect.hpp"
 

@@ -1,4 +1,4 @@
-// Sealed messages and rings from the network: crypto::sealing::open, crypto::parse_ring.
+// Sealed messages and rings from the network: security::packet_aead::open, security::parse_ring.
 //
 // The first byte says what the rest is: a sealed message as it arrived (0), a message sealed with a key that
 // the receiver has, then altered by what follows (1), or a ring's text (2).
@@ -9,14 +9,14 @@
 #include <string>
 #include <string_view>
 
-#include <troupe/crypto/sealing.hpp>
+#include "security/packet_aead.hpp"
 
 #include "expect.hpp"
 
 namespace {
 
 using namespace troupe;
-using namespace troupe::crypto;
+using namespace troupe::security;
 using fuzz::expect;
 
 constexpr identity receiver{{2}, {10}};
@@ -34,9 +34,9 @@ salt salt_of(std::uint8_t fill) {
 }
 
 struct stage {
-  ring keys;
-  sealing from{"fuzz", salt_of(1), 4};
-  sealing at{"fuzz", salt_of(2), 4};
+  keyring keys;
+  packet_aead from{"fuzz", salt_of(1), 4};
+  packet_aead at{"fuzz", salt_of(2), 4};
   opened got;
 
   stage() { expect(static_cast<bool>(keys.install(key_of(1))), "a first key goes in"); }
@@ -45,7 +45,7 @@ struct stage {
 void open_as_it_is(bytes_view bytes) {
   stage on;
   // Nobody can seal without the key, and the key is not in the input.
-  expect(on.at.open(bytes, on.keys, recipient::of(receiver), on.got) != verdict::accepted,
+  expect(on.at.open(bytes, on.keys, recipient::of(receiver), on.got) != decrypt_status::accepted,
          "what nobody sealed does not open");
   expect(on.at.lives() == 0, "and leaves nothing behind");
 }
@@ -58,7 +58,7 @@ void open_altered(bytes_view changes) {
   for (; changes.size() >= 2; changes = changes.subspan(2))
     altered[std::to_integer<std::size_t>(changes[0]) % altered.size()] ^= changes[1];
   const auto how = on.at.open(altered, on.keys, recipient::of(receiver), on.got);
-  expect((how == verdict::accepted) == (altered == whole), "exactly what was sealed opens");
+  expect((how == decrypt_status::accepted) == (altered == whole), "exactly what was sealed opens");
 }
 
 void read_ring(std::string_view text) {
@@ -66,8 +66,8 @@ void read_ring(std::string_view text) {
   if (!read) return;
   const auto again = parse_ring(to_text(*read));
   expect(again && *again == *read, "what is accepted can be said again");
-  expect(to_text(*read).size() <= ring::text_bytes_max, "a ring fits into a packet");
-  ring merged;
+  expect(to_text(*read).size() <= keyring::text_bytes_max, "a ring fits into a packet");
+  keyring merged;
   (void)merged.install(key_of(9));
   merged.merge(*read);
   expect(!merged.merge(*read), "merging twice is merging once");

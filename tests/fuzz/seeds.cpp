@@ -14,13 +14,13 @@
 #include <capnp/message.h>
 
 #include <troupe/call.capnp.h>
-#include <troupe/transport/tls_connection.hpp>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/chunks.hpp>
+#include "net/tls_transport_socket.hpp"
+#include <troupe/detail/wire/call.hpp>
+#include "wire/chunks.hpp"
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/hello.hpp>
-#include <troupe/wire/signals.hpp>
-#include <troupe/wire/stream.hpp>
+#include "wire/hello.hpp"
+#include "wire/control_frames.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
 #include "gossip_stage.hpp"
 #include "wire/chunk_offers.hpp"
@@ -54,7 +54,7 @@ bytes frame_of(capnp::MessageBuilder& message) {
 /// Of anything that the codec can write.
 template <class What>
 bytes saying(const What& what) {
-  wire::short_frame frame(what);
+  wire::control_frame_builder frame(what);
   return frame_of(frame);
 }
 
@@ -177,7 +177,7 @@ template <class Message>
 bytes pieces_of(const std::vector<Message>& messages) {
   bytes all;
   for (const auto& one : messages) {
-    const auto encoded = wire::encode(one, fuzz::cluster());
+    const auto encoded = membership::encode(one, fuzz::cluster());
     const fuzz::piece header{static_cast<std::uint16_t>(encoded.size() / 8),
                              static_cast<std::uint16_t>(all.empty() ? 0 : 300)};
     const auto* first = reinterpret_cast<const std::byte*>(&header);
@@ -224,7 +224,7 @@ struct neighbour {
   }
 
   time_point now{};
-  membership::core core{{}, {{2}, {10}}, "node-2", fuzz::address_of(2), 7, now};
+  membership::swim core{{}, {{2}, {10}}, "node-2", fuzz::address_of(2), 7, now};
   membership::actions out;
 };
 
@@ -254,7 +254,7 @@ std::vector<membership::sync_message> spoken(neighbour& by, membership::sync_ses
 
 bytes exchange_bytes() {
   neighbour alone({});
-  return wire::encode(spoken(alone, membership::sync_session::side::initiator).front(), fuzz::cluster());
+  return membership::encode(spoken(alone, membership::sync_session::side::initiator).front(), fuzz::cluster());
 }
 
 void write_syncs(const seed_folder& to) {
@@ -283,27 +283,27 @@ void write_syncs(const seed_folder& to) {
 // --- Handshakes ----------------------------------------------------------------------------------------
 
 /// One end of a wire in memory.
-class wire_end final : public transport::connection {
+class wire_end final : public net::transport_socket {
  public:
   explicit wire_end(std::shared_ptr<bytes> in, std::shared_ptr<bytes> out)
       : in_(std::move(in)), out_(std::move(out)) {}
 
-  transport::io_result establish() override { return {}; }
-  transport::io_result read(std::span<std::byte> into) override {
+  net::io_result establish() override { return {}; }
+  net::io_result read(std::span<std::byte> into) override {
     const auto count = std::min(into.size(), in_->size() - read_);
-    if (count == 0) return {transport::io_result::status::want_read};
+    if (count == 0) return {net::io_result::status::want_read};
     std::copy_n(in_->begin() + static_cast<std::ptrdiff_t>(read_), count, into.begin());
     read_ += count;
-    return {transport::io_result::status::ok, count};
+    return {net::io_result::status::ok, count};
   }
-  transport::io_result write(std::span<const iovec> pieces) override {
+  net::io_result write(std::span<const iovec> pieces) override {
     std::size_t all = 0;
     for (const auto& each : pieces) {
       const auto* const first = static_cast<const std::byte*>(each.iov_base);
       out_->insert(out_->end(), first, first + each.iov_len);
       all += each.iov_len;
     }
-    return {transport::io_result::status::ok, all};
+    return {net::io_result::status::ok, all};
   }
   std::string problem() const override { return "none"; }
 
@@ -313,14 +313,14 @@ class wire_end final : public transport::connection {
 };
 
 void write_handshakes(const seed_folder& to) {
-  using transport::side;
-  crypto::ring keys;
-  if (!keys.install(crypto::key::generate())) return;
-  transport::tls shared(keys);
+  using net::side;
+  security::keyring keys;
+  if (!keys.install(security::key::generate())) return;
+  net::tls shared(keys);
   const auto there = std::make_shared<bytes>();
   const auto back = std::make_shared<bytes>();
-  transport::tls_connection dials(shared, std::make_unique<wire_end>(back, there), side::dialling, {});
-  transport::tls_connection accepts(shared, std::make_unique<wire_end>(there, back), side::accepting, {});
+  net::tls_transport_socket dials(shared, std::make_unique<wire_end>(back, there), side::dialling, {});
+  net::tls_transport_socket accepts(shared, std::make_unique<wire_end>(there, back), side::accepting, {});
   for (int i = 0; i < 4; ++i) {
     (void)dials.establish();
     (void)accepts.establish();

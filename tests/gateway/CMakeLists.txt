@@ -8,14 +8,14 @@ troupe_add_test(gateway
     https_test.cpp
     limits_test.cpp
     metrics_test.cpp
-    openapi_test.cpp
+    http/openapi_test.cpp
     page_test.cpp
     partial_messages_test.cpp
-    reply_test.cpp
-    request_test.cpp
+    http/reply_test.cpp
+    http/request_test.cpp
     rpc_test.cpp
     streams_test.cpp
     traces_test.cpp
-  LINKS troupe::troupe nlohmann_json::nlohmann_json OpenSSL::SSL
+  LINKS troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::SSL
   SECONDS 120)
-troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../service/lab.capnp ../service/store.capnp)
+troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/lab.capnp ../api/store.capnp)

@@ -11,13 +11,13 @@
 #include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include <troupe/crypto/authority.hpp>
+#include "security/certificate_authority.hpp"
 #include <troupe/gateway.capnp.h>
-#include <troupe/gateway/tokens.hpp>
+#include "gateway/tokens.hpp"
 
 #include "gateway/http.hpp"
 #include "scratch_folder.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 
@@ -241,19 +241,19 @@ TEST_CASE("a certificate of the right authority tells a gateway who calls") {
   if (!open_gateway::can_be_tried()) return;
   open_gateway it;
   const auto now = std::time(nullptr);
-  const auto authority = crypto::make_authority("lab", 1h, now);
+  const auto authority = security::make_authority("lab", 1h, now);
   const auto showing = [&](const std::string& kind, const std::string& by) {
     return "--cert " +
-           it.here.write("shown", crypto::issue(by, {"lab", kind, "ann"}, 1h, now).value()).string() + " ";
+           it.here.write("shown", security::issue(by, {"lab", kind, "ann"}, 1h, now).value()).string() + " ";
   };
-  it.options.gateway.client_authority = it.here.write("roots", crypto::roots_in(authority)).string();
+  it.options.gateway.client_authority = it.here.write("roots", security::roots_in(authority)).string();
   it.start();
   CHECK(it.post("/lab.Bench/echo", showing("client", authority)).ends_with("200"));
   // The second connection would resume the first one's session.
   CHECK(it.curl("/live?[1-2]", showing("client", authority) + "-H 'Connection: close'") ==
         R"({"status":"live"}200{"status":"live"}200)");
   CHECK(it.post("/lab.Bench/echo", "") == "000");
-  CHECK(it.post("/lab.Bench/echo", showing("client", crypto::make_authority("lab", 1h, now))) == "000");
+  CHECK(it.post("/lab.Bench/echo", showing("client", security::make_authority("lab", 1h, now))) == "000");
   CHECK(it.post("/lab.Bench/echo", showing("node", authority)).ends_with("401"));
   CHECK(it.post("/api/drain", showing("client", authority)).ends_with("403"));
   CHECK(it.post("/api/drain", showing("operator", authority) + "-H 'Origin: https://evil.example'")

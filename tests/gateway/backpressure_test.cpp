@@ -10,7 +10,7 @@
 #include <troupe/gateway.capnp.h>
 
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 

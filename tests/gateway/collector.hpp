@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 
 #include <troupe/base/endpoint.hpp>
-#include <troupe/transport/socket.hpp>
+#include "net/socket.hpp"
 
 class collector {
  public:
@@ -47,7 +47,7 @@ class collector {
     pollfd next{.fd = port_.fd.get(), .events = POLLIN, .revents = 0};
     while (!over_) {
       if (::poll(&next, 1, 20) != 1) continue;
-      const troupe::transport::owned_fd peer(::accept(port_.fd.get(), nullptr, nullptr));
+      const troupe::net::owned_fd peer(::accept(port_.fd.get(), nullptr, nullptr));
       if (peer.get() >= 0) take_from(peer.get());
     }
   }
@@ -79,8 +79,8 @@ class collector {
     (void)::send(peer, told.data(), told.size(), MSG_NOSIGNAL);
   }
 
-  troupe::transport::listening_socket port_ =
-      troupe::transport::listen_by_tcp(troupe::parse_endpoint("127.0.0.1:0").value()).value();
+  troupe::net::listening_socket port_ =
+      troupe::net::listen_by_tcp(troupe::parse_endpoint("127.0.0.1:0").value()).value();
   std::atomic<int> status_{200};
   std::atomic<bool> over_{false};
   std::mutex mutex_;

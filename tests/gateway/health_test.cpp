@@ -9,10 +9,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/node/readiness.hpp>
+#include "gateway/readiness.hpp"
 
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 using lab::eventually;

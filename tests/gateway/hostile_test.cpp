@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 

@@ -12,7 +12,7 @@
 #include <sys/time.h>
 
 #include <troupe/base/endpoint.hpp>
-#include <troupe/transport/socket.hpp>
+#include "net/socket.hpp"
 
 namespace http {
 
@@ -22,10 +22,10 @@ class connection {
   explicit connection(const troupe::endpoint& to, const std::string& source = "")
       : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     if (!source.empty()) {
-      const auto own = troupe::transport::to_kernel(troupe::parse_endpoint(source + ":0").value());
+      const auto own = troupe::net::to_kernel(troupe::parse_endpoint(source + ":0").value());
       REQUIRE(::bind(fd_.get(), own.get(), own.size) == 0);
     }
-    const auto address = troupe::transport::to_kernel(to);
+    const auto address = troupe::net::to_kernel(to);
     REQUIRE(::connect(fd_.get(), address.get(), address.size) == 0);
     const timeval patience{.tv_sec = 20, .tv_usec = 0};
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
@@ -59,7 +59,7 @@ class connection {
     return got > 0;
   }
 
-  troupe::transport::owned_fd fd_;
+  troupe::net::owned_fd fd_;
   std::string seen_;
 };
 

@@ -6,10 +6,10 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/gateway/connection_table.hpp>
-#include <troupe/gateway/memory_budget.hpp>
-#include <troupe/gateway/stream_memory.hpp>
-#include <troupe/gateway/unanswered_calls.hpp>
+#include "gateway/connection_table.hpp"
+#include "gateway/memory_budget.hpp"
+#include "gateway/stream_memory.hpp"
+#include "gateway/inflight_tracker.hpp"
 
 using namespace troupe;
 using namespace troupe::gateway;
@@ -24,7 +24,7 @@ client_address host_number(int number) {
 }
 
 struct table_of_four {
-  connection_table::admission connect(int host, offers port = offers::calls) {
+  connection_table::admission connect(int host, route_set port = route_set::calls) {
     now += 1ms;
     return table.add({host_number(host), port}, now);
   }
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(table_of_four, "busy connections are evicted only until the cl
   CHECK(connect_busy(2) != 0);
   CHECK(!connect(2).accepted);
   CHECK(!connect(1).accepted);
-  CHECK(connect(1, offers::monitoring).accepted);
+  CHECK(connect(1, route_set::monitoring).accepted);
 }
 
 TEST_CASE_FIXTURE(table_of_four, "a flood of connections evicts only the flooder's own") {
@@ -154,7 +154,7 @@ TEST_CASE_FIXTURE(budget_of_16_mib,
 }
 
 TEST_CASE("one address cannot take the last tenth of the calls") {
-  unanswered_calls calls(20, 0);
+  inflight_tracker calls(20, 0);
   std::vector<decltype(calls.count(host_number(1)))> in_flight;
   const auto fill = [&](int host) {
     while (!calls.refusal(host_number(host))) in_flight.push_back(calls.count(host_number(host)));

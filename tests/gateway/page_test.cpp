@@ -7,7 +7,7 @@
 #include <troupe/admin.troupe.hpp>
 
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 

@@ -10,7 +10,7 @@
 
 #include "desk.troupe.hpp"
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 #include "store.troupe.hpp"
 
 using namespace troupe;

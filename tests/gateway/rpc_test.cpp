@@ -14,7 +14,7 @@
 #include <troupe/gateway.capnp.h>
 
 #include "gateway/http.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 #include "wire/aliasing.hpp"
 
 using namespace troupe;

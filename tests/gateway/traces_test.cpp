@@ -9,13 +9,13 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/gateway/otlp.hpp>
-#include <troupe/node/spans.hpp>
+#include "telemetry/exporters/otlp.hpp"
+#include "telemetry/exporters/span_collector.hpp"
 
 #include "collector.hpp"
 #include "gateway/http.hpp"
 #include "scratch_folder.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 
@@ -177,9 +177,9 @@ TEST_CASE("during a drain, probes, metrics and trace export work, and new calls 
 }
 
 TEST_CASE("a collector's URL gets OTLP's path, unless it has one") {
-  CHECK(gateway::traces_url("http://otel:4318") == "http://otel:4318/v1/traces");
-  CHECK(gateway::traces_url("https://otel/") == "https://otel/v1/traces");
-  CHECK(gateway::traces_url("http://otel/api/traces") == "http://otel/api/traces");
+  CHECK(telemetry::traces_url("http://otel:4318") == "http://otel:4318/v1/traces");
+  CHECK(telemetry::traces_url("https://otel/") == "https://otel/v1/traces");
+  CHECK(telemetry::traces_url("http://otel/api/traces") == "http://otel/api/traces");
 }
 
 TEST_CASE("numbered nodes are one service to those who draw traces") {

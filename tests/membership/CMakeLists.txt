@@ -1,38 +1,7 @@
 troupe_add_test(membership
   SOURCES
-    accusation_limit_test.cpp
-    core_test.cpp
-    departed_test.cpp
-    dissemination_test.cpp
-    event_batch_test.cpp
-    event_history_test.cpp
-    farewell_test.cpp
-    gossiper_test.cpp
-    isolation_test.cpp
-    learner_test.cpp
-    local_health_test.cpp
-    loss_test.cpp
-    loss_watch_test.cpp
-    member_table_test.cpp
-    observation_test.cpp
-    open_suspicions_test.cpp
-    options_test.cpp
-    order_test.cpp
-    prober_test.cpp
-    reach_test.cpp
-    relays_test.cpp
-    roll_call_test.cpp
-    roster_test.cpp
-    round_trip_test.cpp
-    seeds_test.cpp
-    self_report_test.cpp
-    settled_sums_test.cpp
-    step_test.cpp
-    suspicion_test.cpp
-    sync_desk_test.cpp
-    sync_schedule_test.cpp
-    sync_test.cpp
-    tombstones_test.cpp
-    verdicts_test.cpp
-    worker_lag_test.cpp
-  LINKS troupe::membership)
+    gossip_actor_test.cpp
+    keyring_manager_test.cpp
+    seed_list_test.cpp
+  LINKS troupe_membership troupe_router spdlog::spdlog
+  SECONDS 120)

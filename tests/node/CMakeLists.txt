@@ -7,20 +7,20 @@ troupe_add_test(node
     greedy_test.cpp
     hostile_test.cpp
     joining_test.cpp
-    log_lines_test.cpp
+    ../telemetry/logging/log_formatter_test.cpp
     node_test.cpp
-    option_book_test.cpp
-    option_texts_test.cpp
-    options_test.cpp
+    ../config/registry_test.cpp
+    ../config/help_test.cpp
+    ../config/options_test.cpp
     process_test.cpp
-    program_options_test.cpp
+    ../config/program_options_test.cpp
     run_test.cpp
     sealed_test.cpp
-    stderr_sink_test.cpp
+    ../telemetry/logging/stderr_sink_test.cpp
     trust_test.cpp
-  LINKS troupe::troupe OpenSSL::Crypto
+  LINKS troupe_static_gateway OpenSSL::Crypto
   SECONDS 240)
-troupe_add_idl(troupe_test_node guard.capnp ../service/lab.capnp)
+troupe_add_idl(troupe_test_node guard.capnp ../api/lab.capnp)
 
 # What strangers may do, once more from within: all nodes of the program have a key, and so have the strangers. What
 # is said in gossip is sealed besides, which those that are left out do not do.

@@ -17,6 +17,7 @@
 
 #include <troupe/admin.troupe.hpp>
 #include <troupe/gateway.capnp.h>
+#include "server/incoming_request.hpp"
 
 #include "gateway/http.hpp"
 #include "guard.troupe.hpp"
@@ -44,7 +45,7 @@ void describe_caller(context& ctx, guard::Caller::Builder results) {
   results.setPrincipal(ctx.caller_shown() != nullptr ? short_name(*ctx.caller_shown()) : "");
   results.setForwardedBy(ctx.forwarded_by());
   results.setCriticality(static_cast<std::uint8_t>(ctx.criticality()));
-  results.setLevel(ctx.request().assigned_level().value);
+  results.setLevel(troupe::internal::context_access::request(ctx).assigned_level().value);
 }
 
 /// Holds a service in its constructor.
@@ -174,7 +175,7 @@ class raw_link {
   raw_link(const cluster& target, const std::string& name)
       : identity_(principal_from_short_name("lab", name)),
         peer_(target.server.address(),
-              crypto::read_credentials_file(target.files.issue(target.root, identity_)).value()) {
+              security::read_credentials_file(target.files.issue(target.root, identity_)).value()) {
     const auto id = identity_.kind == "node" ? node_id_of("lab", identity_.name)
                                              : wire::observer_id_of("lab", identity_.name, &identity_);
     peer_.introduce({.cluster = "lab", .from = {id, {1}}, .name = identity_.name});

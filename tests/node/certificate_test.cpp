@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/wire/gossip.hpp>
-#include <troupe/wire/stream.hpp>
+#include "membership/codec/gossip_codec.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
-#include "crypto/certificates_fixture.hpp"
+#include "security/certificates_fixture.hpp"
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
 
@@ -245,7 +245,7 @@ TEST_CASE("a certificate speaks for nobody else: neither as another node, nor fo
   const auto root = make_root();
   node served(files.options("n0", files.issue(root, node_named("n0"))));
   const auto by = [&](const principal& who) {
-    return test::raw_peer(served.address(), crypto::read_credentials_file(files.issue(root, who)).value());
+    return test::raw_peer(served.address(), security::read_credentials_file(files.issue(root, who)).value());
   };
   const auto victim = node_id_of("lab", "n0");
   {
@@ -274,7 +274,7 @@ TEST_CASE("a certificate speaks for nobody else: neither as another node, nor fo
   const auto is_cut_for = [&](const membership::sync_message& what) {
     auto client = by(web);
     client.introduce(calling_itself(wire::observer_id_of("lab", "some", &web)));
-    client.send(wire::sync_frame(wire::encode(what, wire::cluster_hash("lab"))));
+    client.send(wire::sync_frame(membership::encode(what, membership::cluster_hash("lab"))));
     return client.is_closed();
   };
   membership::sync_message speaks;
@@ -289,7 +289,7 @@ TEST_CASE("a certificate speaks for nobody else: neither as another node, nor fo
   auto robbed = by(node_named("n1"));
   robbed.introduce({.cluster = "lab", .from = {node_id_of("lab", "n1"), {1}}, .name = "n1"});
   speaks.from = {node_id_of("lab", "n1"), {1}};
-  robbed.send(wire::sync_frame(wire::encode(speaks, wire::cluster_hash("lab"))));
+  robbed.send(wire::sync_frame(membership::encode(speaks, membership::cluster_hash("lab"))));
   CHECK(robbed.is_closed());
   CHECK(served.members().size() == 1);
 }

@@ -12,8 +12,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
+#include "balancing/replica_table.hpp"
 
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 using lab::eventually;
@@ -93,7 +94,7 @@ TEST_CASE("twelve nodes of one process all come to know each other, and leave ag
 TEST_CASE("an observer sees the cluster, calls into it, and is not a member") {
   trio all;
   auto options = lab::options_of("", {lab::address_of(*all.caller)});
-  options.role = gossip::role::observer;
+  options.role = membership::role::observer;
   node tool(options);
   REQUIRE(eventually([&] { return lab::servers_known(tool, "lab.Bench") == 2; }));
   CHECK(tool.client<lab::Bench>().echo("x").wait());
@@ -123,7 +124,7 @@ TEST_CASE("a safe call fails over when its link breaks, under the same call id")
 TEST_CASE("an unsafe call whose link breaks fails as UNAVAILABLE and is executed once") {
   trio all;
   // Both get some: by its score, one that was slow to warm up may get none.
-  REQUIRE(all.caller->set_policy("lab.Bench", balance::policy_kind::round_robin));
+  REQUIRE(all.caller->set_policy("lab.Bench", balancing::policy_kind::round_robin));
   std::vector<std::future<outcome>> pending;
   for (int i = 0; i < 30; ++i) pending.push_back(begin(all.bench->charge(1)));
   REQUIRE(eventually([&] { return all.told->executed == 30; }));
@@ -370,12 +371,12 @@ TEST_CASE("the admin service steers its node: policies, seeds, and when it is to
 namespace {
 
 /// Whoever has the last name.
-class last_by_name final : public balance::policy {
+class last_by_name final : public balancing::policy {
  public:
   explicit last_by_name(std::atomic<bool>& gone) : gone_(gone) {}
   ~last_by_name() override { gone_ = true; }
   std::string_view name() const override { return "last_by_name"; }
-  balance::preference pick(const balance::candidates& among, const balance::request&,
+  balancing::preference pick(const balancing::candidates& among, const balancing::request&,
                            random_source&) override {
     const auto& everyone = among.everyone();
     return {*std::max_element(among.begin(), among.end(), [&](auto a, auto b) {
@@ -415,9 +416,9 @@ TEST_CASE("a node chooses by a policy of its program's, until another one takes 
   CHECK(all.caller->explain_call("nonsense").error().code == code::invalid_argument);
   CHECK(all.caller->explain_call("0123456789abcdef-1").error().code == code::not_found);
 
-  REQUIRE(all.caller->set_policy("lab.Bench", balance::policy_kind::dynamic_score, {{"load", .7}}));
+  REQUIRE(all.caller->set_policy("lab.Bench", balancing::policy_kind::dynamic_score, {{"load", .7}}));
   CHECK(gone);
-  CHECK_FALSE(all.caller->set_policy("lab.Bench", balance::policy_kind::dynamic_score, {{"lod", .7}}));
+  CHECK_FALSE(all.caller->set_policy("lab.Bench", balancing::policy_kind::dynamic_score, {{"lod", .7}}));
 }
 
 TEST_CASE("injected faults slow and fail a service where they are allowed, until they are ended") {

@@ -9,8 +9,8 @@
 
 #include <troupe/admin.troupe.hpp>
 #include <troupe/wire/features.hpp>
-#include <troupe/wire/gossip.hpp>
-#include <troupe/wire/stream.hpp>
+#include "membership/codec/gossip_codec.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
 #include "node/replica_double.hpp"
 #include "node/stranger_fixture.hpp"
@@ -139,7 +139,7 @@ TEST_CASE("a caller says over a link only what both of its sides have named") {
 }
 
 TEST_CASE("a server without load queries closes a link on one, as does a server that was not told of them") {
-  wire::short_frame query(wire::load_query{"lab.Bench"});
+  wire::control_frame_builder query(wire::load_query{"lab.Bench"});
   auto without = test::stranger();
   without.features = feature_set::all().without(feature::load_queries);
   fortress with;
@@ -184,11 +184,11 @@ TEST_CASE("a server without presence closes a link on a ping in a stream, and on
     ping.target = it.server->self();
     raw_peer peer(it.server->address());
     peer.introduce();
-    peer.send(wire::sync_frame(wire::encode(ping, wire::cluster_hash("lab"))));
+    peer.send(wire::sync_frame(membership::encode(ping, membership::cluster_hash("lab"))));
     if (features.has(feature::presence)) {
       const auto answer = peer.hear();
       REQUIRE(answer);
-      const auto pong = wire::decode_sync(wire::read_sync(*answer).value(), wire::cluster_hash("lab"));
+      const auto pong = membership::decode_sync(wire::read_sync(*answer).value(), membership::cluster_hash("lab"));
       REQUIRE(pong);
       CHECK(pong->kind == membership::sync_kind::pong);
     } else {

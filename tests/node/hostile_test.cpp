@@ -9,8 +9,8 @@
 #include <poll.h>
 
 #include <troupe/base/random.hpp>
-#include <troupe/wire/gossip.hpp>
-#include <troupe/wire/stream.hpp>
+#include "membership/codec/gossip_codec.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
 #include "node/stranger_fixture.hpp"
 
@@ -316,9 +316,9 @@ TEST_CASE("a link is good for one sync, and what is no message of one closes it"
   opening.kind = membership::sync_kind::open;
   opening.bits = 4;
   opening.covered = {0};
-  const auto good = wire::encode(opening, wire::cluster_hash(under.server->cluster()));
+  const auto good = membership::encode(opening, membership::cluster_hash(under.server->cluster()));
   opening.bits = 99;
-  const auto bad = wire::encode(opening, wire::cluster_hash(under.server->cluster()));
+  const auto bad = membership::encode(opening, membership::cluster_hash(under.server->cluster()));
   const auto say = [](raw_peer& peer, const bytes& message) { peer.send(wire::sync_frame(message)); };
   SUBCASE("rubbish") {
     raw_peer peer(under.server->address());
@@ -370,13 +370,13 @@ TEST_CASE("nesting beyond the limit is the request's own failure") {
 
 TEST_CASE("UDP rubbish is counted and ignored") {
   fortress under;
-  const transport::owned_fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  const auto to = transport::to_kernel(under.server->address());
+  const net::owned_fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const auto to = net::to_kernel(under.server->address());
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     random_source random(seed);
     bytes noise(random.below(1500));
     for (auto& byte : noise) byte = static_cast<std::byte>(random());
-    if (seed % 3 == 0) noise = wire::encode(membership::packet{}, wire::cluster_hash("elsewhere"));
+    if (seed % 3 == 0) noise = membership::encode(membership::packet{}, membership::cluster_hash("elsewhere"));
     (void)::sendto(fd.get(), noise.data(), noise.size(), 0, to.get(), to.size);
     if (seed % 20 == 0) std::this_thread::sleep_for(1ms);
   }
@@ -389,7 +389,7 @@ TEST_CASE("UDP rubbish is counted and ignored") {
 
 TEST_CASE("a replica that accepts and then says nothing is noticed, and its calls are answered elsewhere") {
   fortress under;
-  auto listening = transport::listen_on(*parse_endpoint("127.0.0.1:0"));
+  auto listening = net::listen_on(*parse_endpoint("127.0.0.1:0"));
   REQUIRE(listening);
   const identity self{node_id_of("lab", "statue"), epoch{77}};
   std::atomic<bool> over{false};
@@ -421,8 +421,8 @@ TEST_CASE("a replica that accepts and then says nothing is noticed, and its call
   rumour.from = self;
   rumour.from_address = listening->bound;
   rumour.updates = {claim};
-  const auto packet = wire::encode(rumour, wire::cluster_hash("lab"));
-  const auto to = transport::to_kernel(under.caller->address());
+  const auto packet = membership::encode(rumour, membership::cluster_hash("lab"));
+  const auto to = net::to_kernel(under.caller->address());
   (void)::sendto(listening->udp.get(), packet.data(), packet.size(), 0, to.get(), to.size);
   CHECK(eventually([&] { return lab::servers_known(*under.caller, "lab.Bench") == 2; }));
   CHECK(eventually([&] { return swallowed > 0; }));

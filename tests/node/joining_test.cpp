@@ -8,13 +8,13 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 using lab::eventually;
 
 TEST_CASE("joining nobody fails at once, and says what to check") {
-  auto gone = transport::listen_on(*parse_endpoint("127.0.0.1:0"));
+  auto gone = net::listen_on(*parse_endpoint("127.0.0.1:0"));
   const auto nowhere = to_string(gone->bound);
   gone = error{code::unknown, ""};
   const auto began = std::chrono::steady_clock::now();

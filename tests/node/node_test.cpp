@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "forked.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 TEST_CASE("a node in static storage ends with its program") {
   const auto seen = troupe::test::end_of([] {

@@ -15,7 +15,7 @@
 
 #include "forked.hpp"
 #include "no_new_threads.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 

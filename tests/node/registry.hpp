@@ -7,19 +7,19 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/crypto/authority.hpp>
-#include <troupe/crypto/key.hpp>
-#include <troupe/crypto/private_file.hpp>
+#include "security/certificate_authority.hpp"
+#include "security/key.hpp"
+#include "security/private_file.hpp"
 
 #include "scratch_folder.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 namespace troupe::test {
 
 constexpr duration year = std::chrono::hours(24 * 365);
 
 /// What signs for cluster `lab`.
-inline std::string make_root() { return crypto::make_authority("lab", year, std::time(nullptr)); }
+inline std::string make_root() { return security::make_authority("lab", year, std::time(nullptr)); }
 
 class registry {
  public:
@@ -28,9 +28,9 @@ class registry {
   std::string issue(const std::string& signer, const principal& who, const std::string& others = "",
                     duration valid = year) const {
     auto file = (folder_.path() / (who.name + ".pem")).string();
-    const auto text = crypto::issue(signer, who, valid, std::time(nullptr)).value() +
-                      (others.empty() ? "" : crypto::roots_in(others));
-    REQUIRE(crypto::write_private_file("the certificate", file, text));
+    const auto text = security::issue(signer, who, valid, std::time(nullptr)).value() +
+                      (others.empty() ? "" : security::roots_in(others));
+    REQUIRE(security::write_private_file("the certificate", file, text));
     return file;
   }
   /// Those of a node that has the cluster's key and shows `certificate`.
@@ -45,7 +45,7 @@ class registry {
 
  private:
   scratch_folder folder_;
-  std::string key_ = crypto::key::generate().to_text();
+  std::string key_ = security::key::generate().to_text();
 };
 
 }  // namespace troupe::test

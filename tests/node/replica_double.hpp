@@ -13,8 +13,8 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include <troupe/wire/gossip.hpp>
-#include <troupe/wire/stream.hpp>
+#include "membership/codec/gossip_codec.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
 #include "node/stranger_fixture.hpp"
 
@@ -24,7 +24,7 @@ class replica_double {
  public:
   replica_double(const std::string& name, wire::feature_set spoken)
       : welcome_{.from = {node_id_of("lab", name), epoch{77}}, .name = name, .features = spoken},
-        listening_(transport::listen_on(*parse_endpoint("127.0.0.1:0"))) {
+        listening_(net::listen_on(*parse_endpoint("127.0.0.1:0"))) {
     REQUIRE(listening_);
     thread_ = std::thread([this] { serve(); });
   }
@@ -49,8 +49,8 @@ class replica_double {
     rumour.from = welcome_.from;
     rumour.from_address = listening_->bound;
     rumour.updates = {claim};
-    const auto packet = wire::encode(rumour, wire::cluster_hash("lab"));
-    const auto to = transport::to_kernel(whom.address());
+    const auto packet = membership::encode(rumour, membership::cluster_hash("lab"));
+    const auto to = net::to_kernel(whom.address());
     (void)::sendto(listening_->udp.get(), packet.data(), packet.size(), 0, to.get(), to.size);
   }
 
@@ -110,7 +110,7 @@ class replica_double {
         return other.send(reply.message());
       }
       case kind::item: {
-        const auto sync = wire::decode_sync(wire::read_sync(what).value(), wire::cluster_hash("lab"));
+        const auto sync = membership::decode_sync(wire::read_sync(what).value(), membership::cluster_hash("lab"));
         presence_pings += sync && sync->kind == membership::sync_kind::ping ? 1 : 0;
         return;
       }
@@ -120,7 +120,7 @@ class replica_double {
   }
 
   wire::welcome welcome_;
-  result<transport::listening_sockets> listening_;
+  result<net::listening_sockets> listening_;
   std::atomic<bool> over_{false};
   std::thread thread_;
 };

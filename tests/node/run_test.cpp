@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include <troupe/node/node.hpp>
-#include <troupe/node/service_manager.hpp>
+#include "node/systemd_notifier.hpp"
 
 #include "forked.hpp"
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -87,13 +87,13 @@ TEST_CASE("systemd hears that a program is ready, that it lives, and that it sto
 TEST_CASE("the watchdog hears nothing while the event loop stands still") {
   const systemd_double systemd;
   std::function<void()> waiting;
-  service_manager manager([&](std::function<void()> turn) { waiting = std::move(turn); });
-  manager.vouch();
+  systemd_notifier manager([&](std::function<void()> turn) { waiting = std::move(turn); });
+  manager.feed_watchdog();
   CHECK(systemd.next() == "WATCHDOG=1");
-  manager.vouch();
+  manager.feed_watchdog();
   CHECK(systemd.next().empty());
   waiting();
-  manager.vouch();
+  manager.feed_watchdog();
   CHECK(systemd.next() == "WATCHDOG=1");
 }
 

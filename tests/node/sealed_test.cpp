@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/crypto/ring_file.hpp>
-#include <troupe/crypto/sealing.hpp>
+#include "security/keyring_file.hpp"
+#include "security/packet_aead.hpp"
 
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -25,7 +25,7 @@ namespace {
 /// A keyring a node, gone with the test.
 class keyrings {
  public:
-  explicit keyrings(const crypto::ring& keys) {
+  explicit keyrings(const security::keyring& keys) {
     std::string name = "/tmp/troupe-sealed-XXXXXX";
     REQUIRE(::mkdtemp(name.data()) != nullptr);
     folder_ = name;
@@ -41,9 +41,9 @@ class keyrings {
   std::string folder_;
 };
 
-crypto::ring one_key() {
-  crypto::ring keys;
-  REQUIRE(keys.install(crypto::key::generate()));
+security::keyring one_key() {
+  security::keyring keys;
+  REQUIRE(keys.install(security::key::generate()));
   return keys;
 }
 
@@ -88,9 +88,9 @@ struct sealed_trio {
     return true;
   }
   /// As `troupe keys` gives it. The code that came back.
-  code order(const node& to, const crypto::ring& with, const std::string& text) const {
-    crypto::sealing seal(to.cluster(), crypto::draw_salt(), 1);
-    const auto sealed = seal.seal(*with.primary(), crypto::content::order, crypto::recipient::of(to.self()),
+  code order(const node& to, const security::keyring& with, const std::string& text) const {
+    security::packet_aead seal(to.cluster(), security::draw_salt(), 1);
+    const auto sealed = seal.seal(*with.primary(), security::content::order, security::recipient::of(to.self()),
                                   0, {reinterpret_cast<const std::byte*>(text.data()), text.size()});
     const auto done =
         nodes[0]
@@ -110,7 +110,7 @@ struct sealed_trio {
     return 0;
   }
 
-  crypto::ring first = one_key();
+  security::keyring first = one_key();
   keyrings files{first};
   std::vector<std::unique_ptr<node>> nodes;
 };
@@ -135,7 +135,7 @@ TEST_CASE("keys change while the nodes run, are kept, and let a node that was do
   CHECK(all.counter(*all.nodes[0], "gossip_suspicions") + all.counter(*all.nodes[1], "gossip_suspicions") ==
         0);
   const auto kept = [&](const std::string& name) {
-    const auto ring = crypto::read_ring_file(all.files.of(name));
+    const auto ring = security::read_ring_file(all.files.of(name));
     return ring && to_string(ring->primary()->id) == next;
   };
   CHECK(eventually([&] { return kept("n0") && kept("n1"); }));
@@ -152,7 +152,7 @@ TEST_CASE("who has no key, or another one, gets nothing and is nobody; an observ
   auto open = lab::options_of("open", {seed});
   const node without(open);
   auto wrong = lab::options_of("wrong", {seed});
-  wrong.gossip_key = crypto::key::generate().to_text();
+  wrong.gossip_key = security::key::generate().to_text();
   const node other(wrong);
   const auto refused = [&] {
     return all.counter(*all.nodes[0], "hellos_refused") > 0 &&
@@ -166,7 +166,7 @@ TEST_CASE("who has no key, or another one, gets nothing and is nobody; an observ
                        doctest::Contains("refuses this node: it does not take this node's key"), start_error);
 
   auto watching = lab::options_of("", {seed});
-  watching.role = gossip::role::observer;
+  watching.role = membership::role::observer;
   watching.gossip_key = all.first.primary()->secret->to_text();
   const node tool(watching);
   CHECK(eventually([&] { return lab::servers_known(tool, "troupe.Admin") == 3; }));
@@ -187,13 +187,13 @@ TEST_CASE("a node does not start with a keyring that is missing, open to others,
   options.gossip_key = "secret";
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("option gossip-key"), start_error);
   // A key and a file that is not there yet: the file is made, and counts from then on.
-  options.gossip_key = crypto::key::generate().to_text();
+  options.gossip_key = security::key::generate().to_text();
   options.keyring = files.of("n3");
   std::remove(options.keyring.c_str());
-  const auto id = crypto::key::parse(options.gossip_key)->id();
+  const auto id = security::key::parse(options.gossip_key)->id();
   { const node first(options); }
-  CHECK(crypto::read_ring_file(options.keyring)->primary()->id == id);
-  options.gossip_key = crypto::key::generate().to_text();
+  CHECK(security::read_ring_file(options.keyring)->primary()->id == id);
+  options.gossip_key = security::key::generate().to_text();
   { const node second(options); }
-  CHECK(crypto::read_ring_file(options.keyring)->primary()->id == id);
+  CHECK(security::read_ring_file(options.keyring)->primary()->id == id);
 }

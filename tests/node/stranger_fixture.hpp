@@ -20,19 +20,19 @@
 #include <sys/socket.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/crypto/credentials.hpp>
-#include <troupe/crypto/ring.hpp>
-#include <troupe/node/keys.hpp>
-#include <troupe/transport/socket.hpp>
-#include <troupe/transport/tcp_connection.hpp>
-#include <troupe/transport/tls.hpp>
-#include <troupe/wire/call.hpp>
+#include "security/credentials.hpp"
+#include "security/keyring.hpp"
+#include "node/keyring_loader.hpp"
+#include "net/socket.hpp"
+#include "net/tcp_transport_socket.hpp"
+#include "net/tls.hpp"
+#include <troupe/detail/wire/call.hpp>
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/hello.hpp>
-#include <troupe/wire/message.hpp>
-#include <troupe/wire/signals.hpp>
+#include "wire/hello.hpp"
+#include <troupe/detail/wire/message.hpp>
+#include "wire/control_frames.hpp"
 
-#include "service/lab.hpp"
+#include "api/lab.hpp"
 
 namespace troupe::test {
 
@@ -42,10 +42,10 @@ using bytes = std::vector<std::byte>;
 inline wire::hello stranger() { return {.cluster = "lab", .from = {{12345}, {1}}, .name = "stranger"}; }
 
 /// The ring of all nodes of this program, where it was started with a key: see CMakeLists.txt.
-inline crypto::ring common_keys() {
-  crypto::ring all;
+inline security::keyring common_keys() {
+  security::keyring all;
   if (const auto* const key = std::getenv(key_variable))
-    REQUIRE(all.install(crypto::key::parse(key).value()));
+    REQUIRE(all.install(security::key::parse(key).value()));
   return all;
 }
 
@@ -60,21 +60,21 @@ inline bytes header(std::uint32_t words) {
 /// A TCP connection that speaks, or does not speak, the protocol: by TLS, where the nodes do.
 class raw_peer {
  public:
-  using status = transport::io_result::status;
+  using status = net::io_result::status;
 
   explicit raw_peer(int connected)
       : tls_(common_keys()),
         fd_(connected),
-        bytes_(std::make_unique<transport::tcp_connection>(connected,
-                                                           transport::tcp_connection::state::connected)) {}
+        bytes_(std::make_unique<net::tcp_transport_socket>(connected,
+                                                           net::tcp_transport_socket::state::connected)) {}
   /// `shows`: its certificate, instead of a key.
-  explicit raw_peer(const endpoint& to, std::optional<crypto::credentials> shows = std::nullopt)
-      : tls_(shows ? crypto::ring() : common_keys(), std::move(shows)),
+  explicit raw_peer(const endpoint& to, std::optional<security::credentials> shows = std::nullopt)
+      : tls_(shows ? security::keyring() : common_keys(), std::move(shows)),
         fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    const auto address = transport::to_kernel(to);
+    const auto address = net::to_kernel(to);
     REQUIRE(::connect(fd_.get(), address.get(), address.size) == 0);
     ::fcntl(fd_.get(), F_SETFL, O_NONBLOCK);
-    bytes_ = tls_.connect(fd_.get(), transport::side::dialling, to);
+    bytes_ = tls_.connect(fd_.get(), net::side::dialling, to);
     while (true) {
       const auto now = bytes_->establish();
       if (now.outcome == status::ok) return;
@@ -101,7 +101,7 @@ class raw_peer {
   /// Anything that the codec can write.
   template <class What>
   void say(const What& what) {
-    send(wire::short_frame(what));
+    send(wire::control_frame_builder(what));
   }
   void hello() { say(stranger()); }
   /// Says hello, and hears the welcome.
@@ -117,7 +117,7 @@ class raw_peer {
   void reset() {
     const linger at_once{1, 0};
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-    fd_ = transport::owned_fd();
+    fd_ = net::owned_fd();
   }
   /// The next frame; empty at the end of the connection or after 10 s.
   wire::frame receive() {
@@ -164,9 +164,9 @@ class raw_peer {
     }
   }
 
-  transport::tls tls_;
-  transport::owned_fd fd_;
-  std::unique_ptr<transport::connection> bytes_;
+  net::tls tls_;
+  net::owned_fd fd_;
+  std::unique_ptr<net::transport_socket> bytes_;
   bool is_silent_ = false;
   wire::frame_splitter splitter_{wire::frame_limits{}};
   std::vector<wire::frame> frames_;

@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/crypto/cipher.hpp>
-#include <troupe/crypto/key.hpp>
+#include "security/cipher.hpp"
+#include "security/key.hpp"
 
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
@@ -34,9 +34,9 @@ std::string openssl_says(const endpoint& to, const std::string& arguments) {
 }
 
 /// The secret and the name of a key, as framework/docs/security.md has them.
-std::string offer(const crypto::key& key) {
+std::string offer(const security::key& key) {
   constexpr std::array<std::byte, 32> no_salt{};
-  const auto secret = crypto::cipher().derive(key, no_salt, "troupe link, 1");
+  const auto secret = security::cipher().derive(key, no_salt, "troupe link, 1");
   std::string hex;
   for (const auto byte : secret.secret()) hex += to_hex(byte).substr(14);
   return "-psk_identity " + to_string(key.id()) + " -psk " + hex;
@@ -47,7 +47,7 @@ bool contains(const std::string& text, const std::string& part) {
 }
 
 struct private_fortress {
-  crypto::key key = crypto::key::generate();
+  security::key key = security::key::generate();
   fortress it{[this](node_options& options) { options.gossip_key = key.to_text(); }, key.to_text()};
 };
 
@@ -103,7 +103,7 @@ TEST_CASE("OpenSSL's client gets in with the cluster's key by TLS 1.3, and with 
   const std::string suite = " -tls1_3 -ciphersuites TLS_AES_128_GCM_SHA256 ";
   CHECK(contains(openssl_says(at, suite + offer(under.key)),
                  "Reused, TLSv1.3, Cipher is TLS_AES_128_GCM_SHA256"));
-  for (const auto& other : {std::string(), offer(crypto::key::generate()),
+  for (const auto& other : {std::string(), offer(security::key::generate()),
                             "-psk_identity " + to_string(under.key.id()) + " -psk 0123456789abcdef"}) {
     CAPTURE(other);
     CHECK(contains(openssl_says(at, suite + other), "Cipher is (NONE)"));
@@ -142,7 +142,7 @@ TEST_CASE("a node without a key listens on its own machine alone, unless it is t
   options.trust.privacy = privacy::waived;
   CHECK_NOTHROW(node{options});
   options.trust.privacy = privacy::kept;
-  options.gossip_key = crypto::key::generate().to_text();
+  options.gossip_key = security::key::generate().to_text();
   CHECK_NOTHROW(node{options});
 }
 
@@ -158,20 +158,20 @@ TEST_CASE("a plain hello of any length is not mistaken for TLS") {
 
 TEST_CASE("a running cluster gets its first key one node after the other, and no call fails") {
   moving_cluster nodes;
-  const auto key = crypto::key::generate().to_text();
+  const auto key = security::key::generate().to_text();
   auto options = lab::options_of("");
   options.gossip_key = key;
-  options.trust.tls = transport::tls::demand::permissive;
+  options.trust.tls = net::tls_mode::permissive;
   const auto caller = connect(nodes.address(), options);
   lab::chatter calls(caller);
   nodes.change(
       [&](node_options& each) {
         each.gossip_key = key;
-        each.trust.tls = transport::tls::demand::permissive;
+        each.trust.tls = net::tls_mode::permissive;
       },
       caller);
   CHECK_NOTHROW(connect(nodes.address(), lab::options_of("")));
-  nodes.change([](node_options& each) { each.trust.tls = transport::tls::demand::strict; }, caller);
+  nodes.change([](node_options& each) { each.trust.tls = net::tls_mode::strict; }, caller);
   CHECK_THROWS_AS(connect(nodes.address(), lab::options_of("")), start_error);
   const auto [done, failed] = calls.stop();
   CHECK(done >= 100);
@@ -180,7 +180,7 @@ TEST_CASE("a running cluster gets its first key one node after the other, and no
 
 TEST_CASE("a running cluster gets certificates one node after the other, then its clients do") {
   const test::registry files;
-  const auto key = crypto::key::generate().to_text();
+  const auto key = security::key::generate().to_text();
   const auto root = test::make_root();
   moving_cluster nodes(key);
   auto by_key = lab::options_of("");
@@ -191,12 +191,12 @@ TEST_CASE("a running cluster gets certificates one node after the other, then it
   nodes.change(
       [&](node_options& each) {
         each.trust.certificate = files.issue(root, {"lab", "node", each.name});
-        each.trust.tls = transport::tls::demand::keys;
+        each.trust.tls = net::tls_mode::keys;
       },
       before);
   CHECK(before.client<lab::Bench>().echo("x").wait());
   const auto after = connect(nodes.address(), by_certificate);
-  nodes.change([](node_options& each) { each.trust.tls = transport::tls::demand::strict; }, after);
+  nodes.change([](node_options& each) { each.trust.tls = net::tls_mode::strict; }, after);
   CHECK(after.client<lab::Bench>().echo("x").wait());
   CHECK_THROWS_AS(connect(nodes.address(), by_key), start_error);
 }

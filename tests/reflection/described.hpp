@@ -13,7 +13,7 @@
 #include <troupe/admin.capnp.h>
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/reflection/json.hpp>
-#include <troupe/reflection/schema_nodes.hpp>
+#include "reflection/schema_nodes.hpp"
 
 #include "desk.capnp.h"
 

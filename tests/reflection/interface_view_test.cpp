@@ -1,8 +1,8 @@
 // An interface as a program without generated code knows it: from its schema alone.
 #include <doctest/doctest.h>
 
-#include <troupe/reflection/schema_text.hpp>
-#include <troupe/service/affinity.hpp>
+#include "reflection/schema_text.hpp"
+#include <troupe/affinity.hpp>
 
 #include "desk.capnp.h"
 #include "reflection/described.hpp"

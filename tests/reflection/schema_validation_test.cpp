@@ -8,10 +8,10 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/base/printable.hpp>
-#include <troupe/reflection/json_document.hpp>
-#include <troupe/reflection/schema_text.hpp>
-#include <troupe/wire/annotations.hpp>
+#include "base/escape.hpp"
+#include "reflection/json_document.hpp"
+#include "reflection/schema_text.hpp"
+#include "wire/annotations.hpp"
 
 #include "desk.capnp.h"
 #include "reflection/described.hpp"

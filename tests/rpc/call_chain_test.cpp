@@ -1,7 +1,7 @@
 // Who waits for a call, as its request names them.
 #include <doctest/doctest.h>
 
-#include <troupe/rpc/call_chain.hpp>
+#include "rpc/call_chain.hpp"
 
 using namespace troupe::rpc;
 

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/rpc/stream_window.hpp>
+#include <troupe/detail/rpc/stream_window.hpp>
 
 using namespace troupe::rpc;
 
@@ -28,7 +28,7 @@ TEST_CASE("credit is not saved up without end") {
 }
 
 TEST_CASE("what was read is told in halves of the window, and nothing is left out") {
-  reading_notes notes;
+  receive_window notes;
   std::size_t read = 0;
   std::size_t told = 0;
   for (int i = 0; i < 1000; ++i) {
@@ -40,14 +40,14 @@ TEST_CASE("what was read is told in halves of the window, and nothing is left ou
 }
 
 TEST_CASE("a reader that keeps waiting for a quick writer widens the window, up to a bound") {
-  reading_notes notes;
+  receive_window notes;
   std::size_t more = 0;
   for (int i = 0; i < 100; ++i) {
     (void)notes.read(4u << 20);
     more += notes.waits();
   }
   CHECK(more == (1u << 20) - stream_window::first);
-  reading_notes calm;
+  receive_window calm;
   for (int i = 0; i < 100; ++i) {
     (void)calm.read(1000);
     CHECK(calm.waits() == 0);  // its writer has no more
@@ -68,7 +68,7 @@ TEST_CASE("whatever a stream begins with, its writer never waits for a reader th
   for (const std::uint32_t first : {16u << 10, 100u << 10, 256u << 10}) {
     CAPTURE(first);
     stream_window window(first);
-    reading_notes notes(first);
+    receive_window notes(first);
     std::size_t passed = 0;
     while (passed < 100u << 20) {
       std::size_t under_way = 0;

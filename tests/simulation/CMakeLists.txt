@@ -3,7 +3,7 @@ troupe_add_test(simulation
   SOURCES
     membership_test.cpp
     routing_test.cpp
-  LINKS troupe_simulator troupe::routing troupe::membership
+  LINKS troupe_simulator troupe_router_core troupe_membership_swim
   SECONDS 180)
 
 # The simulator itself: its queues against theory, its contenders against their papers, its rules against who breaks
@@ -18,7 +18,7 @@ troupe_add_test(simulator
     recorded_test.cpp
     server_test.cpp
     simulator_test.cpp
-    witness_test.cpp
+    invariant_checker_test.cpp
   LINKS troupe_simulator
   SECONDS 180)
 

@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/balance/policy_kind.hpp>
+#include <troupe/balancing/policy_kind.hpp>
 
 #include "simulator/balance/contenders/c3.hpp"
 #include "simulator/balance/contenders/peak_ewma.hpp"
@@ -112,7 +112,7 @@ class bench {
 /// The published ones, and our policies over our own statistics.
 std::vector<std::string> all_names() {
   auto names = contender_names();
-  for (const auto kind : balance::policy_kinds()) names.push_back("troupe:" + std::string(to_string(kind)));
+  for (const auto kind : balancing::policy_kinds()) names.push_back("troupe:" + std::string(to_string(kind)));
   return names;
 }
 

@@ -14,14 +14,14 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admission/service_meter.hpp>
+#include "admission/service_time_estimator.hpp"
 #include <troupe/base/random.hpp>
-#include <troupe/routing/router.hpp>
+#include "router/core/router_core.hpp"
 
 namespace {
 
 using namespace troupe;
-using namespace troupe::routing;
+using namespace troupe::router;
 using rpc::safety;
 
 constexpr duration network = 100us;
@@ -40,7 +40,7 @@ struct replica {
   };
   std::deque<job> queue;
   std::uint32_t busy = 0;
-  admission::service_meter meter;
+  admission::service_time_estimator meter;
   std::vector<std::function<void()>> thawing;
 };
 
@@ -94,7 +94,7 @@ class world {
     for (auto& each : held) each();
     serve(i);
   }
-  const router::counters& counted() const { return core_.counted(); }
+  const router_core::counters& counted() const { return core_.counted(); }
 
   void run(duration time) {
     const time_point end = now + time;
@@ -238,12 +238,12 @@ class world {
     said.spent = spent;
     after(network, [this, who, attempt, code, load = said] {
       core_.heard_from(id_of(who), now);
-      core_.answered(attempt, {retry::fate::answered, code, {}, &load}, now, out_);
+      core_.answered(attempt, {retry::attempt_outcome::answered, code, {}, &load}, now, out_);
     });
   }
 
   random_source random_;
-  router core_;
+  router_core core_;
   double rate_;
   duration work_;
   service_ref service_ = 0;

@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <simulator/balance/tournament.hpp>
 #include <simulator/balance/world.hpp>
-#include <simulator/picture.hpp>
+#include <simulator/chart.hpp>
 #include <simulator/scenario_files.hpp>
 #include <string>
 

@@ -2,7 +2,7 @@ add_library(troupe_tested_shop STATIC)
 troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/examples/shop/shop.capnp")
 troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/tests/virtual_actors/cell.capnp")
 target_include_directories(troupe_tested_shop PUBLIC "${PROJECT_SOURCE_DIR}/examples")
-target_link_libraries(troupe_tested_shop PUBLIC troupe::testing)
+target_link_libraries(troupe_tested_shop PUBLIC troupe_static_testing)
 
 troupe_add_test(testing
   SOURCES

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/actor/clock.hpp>
+#include "runtime/clock.hpp"
 
 #include "testing/shop_fixture.hpp"
 #include "virtual_actors/cell.hpp"
@@ -170,7 +170,7 @@ TEST_CASE("a wrong clock, a slow node and a way that loses are felt by services"
   CHECK(testing::simulate(1, [](testing::simulation& in) {
     auto& wall = in.keep<std::uint64_t>();
     const auto risk = in.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> {
-      wall = actor::wall_micros();
+      wall = runtime::wall_micros();
       co_return;
     });
     in.host<shop::catalog_service>();

@@ -2,14 +2,14 @@
 troupe_add_test(tools
   SOURCES
     capnpc_troupe/capnpc_troupe_test.cpp
-    traffic/difference_test.cpp
-    traffic/drive_test.cpp
+    traffic/response_diff_test.cpp
+    traffic/load_driver_test.cpp
     traffic/params_template_test.cpp
     traffic/recording_test.cpp
-    traffic/tally_test.cpp
-    troupe/cluster_file_test.cpp
-    troupe/local_cluster_test.cpp
-  LINKS local_cluster troupe_traffic troupe::troupe nlohmann_json::nlohmann_json
+    traffic/stats_test.cpp
+    cli/cluster_file_test.cpp
+    cli/local_cluster_test.cpp
+  LINKS local_cluster troupe_traffic troupe_static_troupe nlohmann_json::nlohmann_json
   SECONDS 120)
 troupe_add_idl(troupe_test_tools ../reflection/vault.capnp)
 target_include_directories(troupe_test_tools PRIVATE "${PROJECT_SOURCE_DIR}")

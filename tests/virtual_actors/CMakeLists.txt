@@ -2,9 +2,9 @@ troupe_add_test(virtual_actors
   SOURCES
     history_test.cpp
     host_test.cpp
-    keeper_test.cpp
+    activation_manager_test.cpp
     schedule_test.cpp
     world_fixture.cpp
-  LINKS troupe::troupe
+  LINKS troupe_static_sqlite troupe_static_postgres
   SECONDS 240)
 troupe_add_idl(troupe_test_virtual_actors cell.capnp)

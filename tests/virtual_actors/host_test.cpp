@@ -7,10 +7,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/node/ask_actor.hpp>
+#include "node/ask_actor.hpp"
 #include <troupe/troupe.hpp>
 
-#include "actor/eventually.hpp"
+#include "runtime/eventually.hpp"
 #include "cell.hpp"
 #include "scratch_folder.hpp"
 

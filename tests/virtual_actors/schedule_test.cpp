@@ -8,14 +8,14 @@
 
 #include "history.hpp"
 #include "scratch_folder.hpp"
-#include "storage/postgres_fixture.hpp"
+#include "virtual_actors/storage/postgres_fixture.hpp"
 #include "world_fixture.hpp"
 
 namespace {
 
 using namespace troupe;
 using namespace troupe::test;
-using ownership::presence;
+using sharding::presence;
 
 struct schedule_plan {
   std::uint64_t seed = 0;

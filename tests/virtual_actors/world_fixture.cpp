@@ -1,7 +1,7 @@
 #include "world_fixture.hpp"
 
-#include <troupe/node/ask_actor.hpp>
-#include <troupe/storage/memory.hpp>
+#include "node/ask_actor.hpp"
+#include "virtual_actors/storage/memory.hpp"
 
 namespace troupe::test {
 
@@ -9,7 +9,7 @@ namespace {
 
 duration scaled(duration time, double by) { return std::chrono::ceil<duration>(time * by); }
 
-task<> take_and_tell(virtual_actors::keeper& at, virtual_actors::turn what,
+task<> take_and_tell(virtual_actors::activation_manager& at, virtual_actors::turn what,
                      std::function<void(world_fixture::outcome)> told) {
   const auto own = std::move(what);
   const auto tell = std::move(told);
@@ -60,7 +60,7 @@ class world_fixture::far_store final : public storage::store {
   machine& from_;
 };
 
-world_fixture::world_fixture(std::size_t count, ownership::options settings, actor_class actors,
+world_fixture::world_fixture(std::size_t count, sharding::options settings, actor_class actors,
                              std::uint64_t seed)
     : random(seed),
       machines(count),
@@ -81,11 +81,11 @@ time_point world_fixture::clock_of(const machine& it) const {
 
 void world_fixture::start(machine& it) {
   ++it.life.value;
-  tell(it, it, ownership::presence::alive);
-  it.turns = std::make_shared<actor::turn_queue>();
+  tell(it, it, sharding::presence::alive);
+  it.turns = std::make_shared<runtime::run_queue>();
   it.turns->items().open([this, &it] { after(1us, [this, &it] { run_turns(it); }); });
-  const actor::turn_queue::scope here(it.turns);
-  virtual_actors::setting in{service, it.id, actors_, settings_, std::make_shared<far_store>(*this, it),
+  const runtime::run_queue::scope here(it.turns);
+  virtual_actors::runtime_context in{service, it.id, actors_, settings_, std::make_shared<far_store>(*this, it),
                              shards};
   in.cluster = cluster;
   in.now = [this, &it] { return clock_of(it); };
@@ -97,19 +97,19 @@ void world_fixture::start(machine& it) {
   in.ask_view = [&it](const auto& told) { told(it.seen); };
   in.complain = [this](const std::string& what) { complaints.push_back(what); };
   it.keeper =
-      std::make_unique<virtual_actors::keeper>(in, [&it](const auto& counted) { it.counted = counted; });
+      std::make_unique<virtual_actors::activation_manager>(in, [&it](const auto& counted) { it.counted = counted; });
 }
 
 void world_fixture::start_all() {
   for (auto& each : machines) start(each);
   for (auto& each : machines)
-    for (const auto& other : machines) tell(each, other, ownership::presence::alive);
+    for (const auto& other : machines) tell(each, other, sharding::presence::alive);
   pass(1s);
 }
 
 void world_fixture::kill(machine& it) {
   if (!it.keeper) return;
-  const actor::turn_queue::scope here(it.turns);
+  const runtime::run_queue::scope here(it.turns);
   it.turns->items().close();
   it.keeper.reset();
 }
@@ -119,7 +119,7 @@ void world_fixture::drain(machine& it, std::function<void()> ended) {
   it.turns->post([this, &it, end] { it.keeper->leave([this, end] { after(0s, end); }); });
 }
 
-void world_fixture::tell(machine& whom, const machine& of, ownership::presence is) {
+void world_fixture::tell(machine& whom, const machine& of, sharding::presence is) {
   whom.seen.members[of.id] = {of.life, "n" + std::to_string(of.id.value), is, 100};
 }
 
@@ -135,8 +135,8 @@ void world_fixture::pass(duration time) {
 
 void world_fixture::run_turns(machine& it) {
   if (now < it.frozen_until) return after(it.frozen_until - now, [this, &it] { run_turns(it); });
-  const actor::turn_queue::scope here(it.turns);
-  std::vector<actor::turn_queue::item> taken;
+  const runtime::run_queue::scope here(it.turns);
+  std::vector<runtime::run_queue::item> taken;
   it.turns->items().take(taken);
   for (const auto& each : taken) std::get<std::function<void()>>(each)();
 }
@@ -155,7 +155,7 @@ std::vector<world_fixture::machine*> world_fixture::owners_of(std::uint32_t key)
   std::vector<machine*> all;
   for (auto& each : machines)
     if (each.keeper &&
-        each.keeper->tenure().standing_of(key % shards, clock_of(each)) == ownership::standing::serving)
+        each.keeper->tenure().standing_of(key % shards, clock_of(each)) == sharding::shard_status::serving)
       all.push_back(&each);
   return all;
 }

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include <troupe/virtual_actors/keeper.hpp>
+#include "virtual_actors/activation_manager.hpp"
 
 #include "cell.hpp"
 
@@ -23,10 +23,10 @@ class world_fixture {
   struct machine {
     node_id id;
     epoch life;
-    std::shared_ptr<actor::turn_queue> turns;
-    std::unique_ptr<virtual_actors::keeper> keeper;  // null: it is down
+    std::shared_ptr<runtime::run_queue> turns;
+    std::unique_ptr<virtual_actors::activation_manager> keeper;  // null: it is down
     virtual_actors::totals counted;
-    ownership::view seen;
+    sharding::membership_snapshot seen;
     double clock_rate = 1;  // REQUIRES of a change: it is down
     duration wall_ahead{0};
     time_point frozen_until{};
@@ -39,7 +39,7 @@ class world_fixture {
   using work = std::function<task<>(virtual_actors::activation&)>;
 
   /// None of the machines runs yet.
-  world_fixture(std::size_t count, ownership::options settings, actor_class actors, std::uint64_t seed = 1);
+  world_fixture(std::size_t count, sharding::options settings, actor_class actors, std::uint64_t seed = 1);
   world_fixture(const world_fixture&) = delete;
   ~world_fixture();
 
@@ -48,7 +48,7 @@ class world_fixture {
   void start_all();
   void kill(machine& it);
   void drain(machine& it, std::function<void()> ended);
-  static void tell(machine& whom, const machine& of, ownership::presence is);
+  static void tell(machine& whom, const machine& of, sharding::presence is);
 
   void after(duration time, std::function<void()> what) { events_.emplace(now + time, std::move(what)); }
   void pass(duration time);
@@ -72,7 +72,7 @@ class world_fixture {
   time_point clock_of(const machine& it) const;
   void run_turns(machine& it);
 
-  ownership::options settings_;
+  sharding::options settings_;
   duration usual_{0};
   actor_class actors_;
   std::multimap<time_point, std::function<void()>> events_;

@@ -5,16 +5,15 @@ troupe_add_test(wire
     chunks_test.cpp
     features_test.cpp
     frame_test.cpp
-    gossip_test.cpp
     hello_test.cpp
     message_builder_test.cpp
     message_test.cpp
-    recycled_test.cpp
-    signals_test.cpp
-    stream_lanes_test.cpp
+    pool_allocator_test.cpp
+    control_frames_test.cpp
+    stream_scheduler_test.cpp
     stream_test.cpp
     validation_test.cpp
-  LINKS troupe::wire)
+  LINKS troupe_wire)
 target_compile_definitions(troupe_test_wire PRIVATE TROUPE_IDL="${PROJECT_SOURCE_DIR}/idl/troupe")
 # It has an operator new of its own.
 set_source_files_properties(call_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -9,8 +9,8 @@
 #include <doctest/doctest.h>
 
 #include <troupe/annotations.capnp.h>
-#include <troupe/rpc/declared_trait.hpp>
-#include <troupe/wire/annotations.hpp>
+#include "rpc/annotation_table.hpp"
+#include "wire/annotations.hpp"
 
 using namespace troupe;
 using namespace troupe::wire;

@@ -12,10 +12,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/hello.hpp>
-#include <troupe/wire/signals.hpp>
-#include <troupe/wire/stream.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include "wire/hello.hpp"
+#include "wire/control_frames.hpp"
+#include <troupe/detail/wire/stream.hpp>
 
 #include "frames.hpp"
 
@@ -289,7 +289,7 @@ TEST_CASE("whatever is altered in a frame, reading it gives a value or an error"
   reply_envelope refused;
   refused.set_load({.in_flight = 3});
   refused.fail({code::unavailable, ending::refused, rpc::advice::may_retry, "not now"});
-  short_frame introduced(hello{.cluster = "shop", .from = {{1}, {2}}, .name = "cart-1"});
+  control_frame_builder introduced(hello{.cluster = "shop", .from = {{1}, {2}}, .name = "cart-1"});
   random_source random(11);
   int unreadable = 0;
   capnp::MessageBuilder& hello_frame = introduced;
@@ -353,8 +353,8 @@ TEST_CASE("heads are read without an allocation, and their texts are in the fram
 
 TEST_CASE("a short frame needs no allocation") {
   const auto before = allocations;
-  const short_frame given_up(cancel{{7}});
-  const short_frame asked(load_query{"shop.Cart"});
+  const control_frame_builder given_up(cancel{{7}});
+  const control_frame_builder asked(load_query{"shop.Cart"});
   const auto after = allocations;
   CHECK(after == before);
 }

@@ -6,7 +6,7 @@
 #include <limits>
 #include <vector>
 
-#include <troupe/wire/chunk_offer.hpp>
+#include "wire/write_batch.hpp"
 
 namespace troupe::wire::test {
 
@@ -16,7 +16,7 @@ template <class Source>
 std::size_t append_next(Source& from, std::vector<std::byte>& to, std::size_t chunks = 1,
                         std::size_t takes = std::numeric_limits<std::size_t>::max()) {
   const auto before = to.size();
-  wire::chunk_offer offer(chunks);
+  wire::write_batch offer(chunks);
   from.fill(offer);
   for (const auto& piece : offer.pieces()) {
     const auto taken = piece.first(std::min(piece.size(), takes - (to.size() - before)));

@@ -12,11 +12,11 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/call.capnp.h>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/chunks.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include "wire/chunks.hpp"
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/message.hpp>
-#include <troupe/wire/stream.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/detail/wire/stream.hpp>
 
 #include "wire/chunk_offers.hpp"
 
@@ -220,7 +220,7 @@ TEST_CASE("of chunks that are offered together, those that have not begun are ov
 }
 
 TEST_CASE("a message of very many segments arrives whole, however many chunks are offered") {
-  for (std::size_t chunks = 1; chunks <= wire::chunk_offer::chunks_max; ++chunks) {
+  for (std::size_t chunks = 1; chunks <= wire::write_batch::chunks_max; ++chunks) {
     const auto message =
         std::make_shared<capnp::MallocMessageBuilder>(100, capnp::AllocationStrategy::FIXED_SIZE);
     for (auto each : message->initRoot<wire::idl::Frame>().initRequest().initMetadata(400))
@@ -322,7 +322,7 @@ TEST_CASE("2,000 random mixtures of long and short messages arrive whole") {
       }
       sent[mark] = bytes;
       for (auto left = random.below(4); left > 0 && !out.empty(); --left)
-        append_next(out, link, 1 + random.below(wire::chunk_offer::chunks_max), random.below(300'000));
+        append_next(out, link, 1 + random.below(wire::write_batch::chunks_max), random.below(300'000));
       if (random.below(8) == 0 && out.withdraw(mark, link)) sent.erase(mark);
     }
     while (!out.empty()) append_next(out, link);

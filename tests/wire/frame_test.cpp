@@ -11,9 +11,9 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/call.capnp.h>
-#include <troupe/wire/catching_kj.hpp>
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/receive_buffer.hpp>
+#include "wire/receive_buffer.hpp"
 
 using namespace troupe;
 using wire::frame;

@@ -11,8 +11,8 @@
 
 #include <troupe/call.capnp.h>
 #include <troupe/wire/frame.hpp>
-#include <troupe/wire/message.hpp>
-#include <troupe/wire/short_frame.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include "wire/control_frame_builder.hpp"
 
 namespace troupe::wire::test {
 
@@ -25,7 +25,7 @@ inline message_ptr arrived(capnp::MessageBuilder& what) {
 /// Of anything that the codec can write.
 template <class What>
 message_ptr arrived_as(const What& what) {
-  short_frame frame(what);
+  control_frame_builder frame(what);
   return arrived(frame);
 }
 

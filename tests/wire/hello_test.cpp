@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/wire/hello.hpp>
+#include "wire/hello.hpp"
 
 #include "frames.hpp"
 

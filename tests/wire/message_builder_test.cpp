@@ -7,7 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/call.capnp.h>
-#include <troupe/wire/message_builder.hpp>
+#include <troupe/detail/wire/message_builder.hpp>
 
 using namespace troupe;
 

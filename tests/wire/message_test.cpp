@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/wire/message.hpp>
+#include <troupe/detail/wire/message.hpp>
 
 #include "frames.hpp"
 

@@ -4,9 +4,9 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/rpc/stream_window.hpp>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/stream.hpp>
+#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/stream.hpp>
 
 #include "wire/frames.hpp"
 

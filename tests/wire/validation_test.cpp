@@ -9,9 +9,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include <troupe/wire/call.hpp>
-#include <troupe/wire/stream.hpp>
-#include <troupe/wire/validation.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/stream.hpp>
+#include <troupe/detail/wire/validation.hpp>
 
 #include "wire/aliasing.hpp"
 #include "wire/frames.hpp"

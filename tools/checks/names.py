@@ -1,7 +1,7 @@
 """What comments and documents name is there: files, and identifiers.
 
 - A link of a document leads to a file. A path in a comment or a document is a file or a folder of the tree, whole or
-  by its last parts (`balance/score.hpp`, `score.hpp`).
+  by its last parts (`troupe/balancing/score.hpp`, `score.hpp`).
 - An identifier in backticks, and a word with underscores in a comment without them, occurs in the code: in C++,
   schemas, CMake, scripts or scenarios, their literals too, as options and counters have names; comments don't count.
   Of `room::name` the first part is a namespace or a type.

@@ -19,7 +19,7 @@ import source_tree
 
 CLANG_TIDY = "clang-tidy-14"
 # What is built only where a package is there that nothing else needs, or outside of this build.
-OPTIONAL = re.compile(r"tools/bench/(echo/grpc_|(routing|sealing)_bench)|tests/package/(outside|embedded)/|examples/starter/"
+OPTIONAL = re.compile(r"tools/benchmarks/(echo/grpc_|(routing|sealing)_bench)|tests/end_to_end/package/(outside|embedded)/|examples/starter/"
                       r"|tests/testing/(gtest|catch2)_")
 DIAGNOSTIC = re.compile(r"^(/[^:\n]+):(\d+):\d+: (warning|error|note): (.*)$", re.MULTILINE)
 

@@ -6,7 +6,7 @@ set_source_files_properties(${contenders} PROPERTIES SKIP_UNITY_BUILD_INCLUSION 
 file(GLOB graphs CONFIGURE_DEPENDS graphs/*.cpp)
 file(GLOB membership CONFIGURE_DEPENDS membership/*.cpp)
 add_library(troupe_simulator STATIC
-  aim.cpp
+  threshold.cpp
   balance/choosing_client.cpp
   balance/outcome.cpp
   balance/recorded.cpp
@@ -18,13 +18,13 @@ add_library(troupe_simulator STATIC
   balance/tournament_report.cpp
   balance/world.cpp
   balance/world_arrivals.cpp
-  balance/world_troubles.cpp
+  balance/fault_injection.cpp
   ${contenders}
   ${graphs}
   ${membership}
   command.cpp
   option_names.cpp
-  picture.cpp
+  chart.cpp
   progress.cpp
   scenario_files.cpp
   scenario_reader.cpp
@@ -33,7 +33,7 @@ add_library(troupe_simulator STATIC
 target_include_directories(troupe_simulator PUBLIC "${PROJECT_SOURCE_DIR}/tools")
 target_compile_definitions(troupe_simulator PRIVATE TROUPE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 target_link_libraries(troupe_simulator
-  PUBLIC troupe::routing troupe::admission troupe::membership CLI11::CLI11
+  PUBLIC troupe_router_core troupe_admission troupe_membership_swim CLI11::CLI11
   PRIVATE tomlplusplus::tomlplusplus nlohmann_json::nlohmann_json Threads::Threads)
 troupe_set_warnings(troupe_simulator)
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "../number_between.hpp"
+#include "../lib/number_between.hpp"
 #include "balance/contenders/dynamic_score.hpp"
 #include "balance/recorded.hpp"
 #include "balance/tournament.hpp"

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <optional>
 
-#include <troupe/base/nearest_name.hpp>
+#include "base/did_you_mean.hpp"
 #include <troupe/base/time.hpp>
 
 namespace troupe::simulator {

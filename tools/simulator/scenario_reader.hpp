@@ -19,11 +19,11 @@
 
 #include <toml++/toml.h>
 
-#include <troupe/base/nearest_name.hpp>
+#include "base/did_you_mean.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
-#include "aim.hpp"
+#include "threshold.hpp"
 
 namespace troupe::simulator {
 

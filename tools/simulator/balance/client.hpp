@@ -1,18 +1,18 @@
 // A router as the simulated world sees it: it is handed requests and news, and acts on a stage.
 //
 // Two kinds take part: choosing_client around a contender, which places one attempt (or repeats it naively),
-// and routing_client around routing::router with all it does.
+// and routing_client around router::router_core with all it does.
 #pragma once
 
 #include <memory>
 #include <span>
 
 #include <troupe/rpc/criticality.hpp>
-#include <troupe/rpc/load_report.hpp>
-#include <troupe/rpc/safety.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
+#include <troupe/rpc/idempotency.hpp>
 
 #include "contender.hpp"
-#include "ledger.hpp"
+#include "request_table.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {

@@ -17,14 +17,14 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/rpc/load_report.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
 
 namespace troupe::simulator {
 
 using server_index = std::uint32_t;
 
 /// A link is silent after this many missed keep-alives, as with the defaults of
-/// transport::keep_alive_options.
+/// net::keep_alive_options.
 inline constexpr int silent_after = 2;
 
 /// One request to be placed.

@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
-#include <troupe/balance/policy_kind.hpp>
+#include <troupe/balancing/policy_kind.hpp>
 #include <troupe/rpc/method_traits.hpp>
 
-#include "../../median.hpp"
+#include "../../lib/median.hpp"
 #include "../text_table.hpp"
 
 namespace troupe::simulator {
@@ -90,7 +90,7 @@ result<scenario> scenario_of(recorded_traffic recorded, double pace) {
 
 std::vector<std::string> built_in_policies() {
   std::vector<std::string> names;
-  for (const auto kind : balance::policy_kinds())
+  for (const auto kind : balancing::policy_kinds())
     names.push_back(std::string(built_in).append(to_string(kind)));
   return names;
 }

@@ -17,14 +17,14 @@ routing_client::routing_client(const scenario& what, const contest& of, std::uin
       peers_(of.servers) {}
 
 routing_client::pending& routing_client::pending_of(call_id call) {
-  const auto slot = routing::router::slot_of(call);
+  const auto slot = router::router_core::slot_of(call);
   if (slot >= pending_.size()) pending_.resize(slot + 1);
   return pending_[slot];
 }
 
 std::uint32_t routing_client::begin(const order& what, time_point now) {
   const auto safe = what_.calls == calls::unsafe ? rpc::safety::unsafe : rpc::safety::idempotent;
-  routing::call_spec spec;
+  router::call_spec spec;
   spec.service = service_;
   spec.method.ordinal = static_cast<std::uint16_t>(what.what.method);
   spec.traits.safety = safe;
@@ -41,11 +41,11 @@ std::uint32_t routing_client::begin(const order& what, time_point now) {
 void routing_client::answered(std::uint64_t tag, server_index from, const reply& came, time_point now) {
   if (came.load == nullptr) return;  // the broken link has said it
   core_.heard_from(id_of(from), now);
-  routing::answer what;
+  router::answer what;
   what.load = came.load;
   what.advice = came.advice;
-  if (came.how == ending::bounced) what.fate = retry::fate::bounced;
-  if (came.how == ending::refused) what.fate = retry::fate::refused, what.code = code::resource_exhausted;
+  if (came.how == ending::bounced) what.fate = retry::attempt_outcome::bounced;
+  if (came.how == ending::refused) what.fate = retry::attempt_outcome::refused, what.code = code::resource_exhausted;
   if (came.how == ending::failure) what.code = code::internal, failing_ = {tag};
   core_.answered({tag}, what, now, out_);
   perform();
@@ -62,8 +62,8 @@ void routing_client::wake(time_point now) {
   perform();
 }
 
-void routing_client::report(server_index which, routing::node_status status, time_point now) {
-  routing::node_view view;
+void routing_client::report(server_index which, router::node_status status, time_point now) {
+  router::node_view view;
   view.self = {id_of(which), {peers_[which].epoch}};
   view.name = "server-" + std::to_string(which);
   view.zone = zones_.empty() || zones_[which] == proximity::same_zone ? "eu/a" : "us/b";
@@ -75,19 +75,19 @@ void routing_client::report(server_index which, routing::node_status status, tim
 void routing_client::appeared(server_index which, time_point now) {
   if (std::exchange(peers_[which].known, true)) return;
   peers_[which].missed = 0;
-  report(which, routing::node_status::serving, now);
+  report(which, router::node_status::serving, now);
   core_.link_up(id_of(which), now, out_);
   perform();
 }
 
 void routing_client::draining(server_index which, time_point now) {
-  report(which, routing::node_status::draining, now);
+  report(which, router::node_status::draining, now);
   perform();
 }
 
 void routing_client::left(server_index which, time_point now) {
   if (!std::exchange(peers_[which].known, false)) return;
-  report(which, routing::node_status::gone, now);
+  report(which, router::node_status::gone, now);
   ++peers_[which].epoch;
   perform();
 }
@@ -109,18 +109,18 @@ void routing_client::keep_alive(server_index which, bool answered, time_point no
 
 void routing_client::perform() {
   for (const auto& wanted : out_) {
-    if (const auto* sent = std::get_if<routing::transmit>(&wanted)) {
+    if (const auto* sent = std::get_if<router::transmit>(&wanted)) {
       pending& it = pending_of(sent->call);
       it.last = index_of(sent->to);
       it.attempts[(sent->attempt.value & 15) - 1] = stage_.transmit(
           it.what, it.last, sent->attempt.value,
           sent->number > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first, sent->bounce_at);
-    } else if (const auto* off = std::get_if<routing::withdraw>(&wanted)) {
+    } else if (const auto* off = std::get_if<router::withdraw>(&wanted)) {
       stage_.withdraw(
-          pending_of(routing::router::call_of(off->attempt)).attempts[(off->attempt.value & 15) - 1]);
-    } else if (const auto* asked = std::get_if<routing::probe>(&wanted)) {
+          pending_of(router::router_core::call_of(off->attempt)).attempts[(off->attempt.value & 15) - 1]);
+    } else if (const auto* asked = std::get_if<router::probe>(&wanted)) {
       stage_.probe(index_of(asked->to));
-    } else if (const auto* done = std::get_if<routing::finish>(&wanted)) {
+    } else if (const auto* done = std::get_if<router::finish>(&wanted)) {
       const pending& it = pending_of(done->call);
       const bool good = done->winner && done->winner != failing_;
       const bool late = !good && !done->winner && done->failure.code == code::deadline_exceeded;

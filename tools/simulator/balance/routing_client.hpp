@@ -1,10 +1,10 @@
-// The whole router as a participant: routing::router with its retries, backups and failover, driven as its
+// The whole router as a participant: router::router_core with its retries, backups and failover, driven as its
 // actor drives it, links and keep-alives included. "troupe" in the tables.
 #pragma once
 
 #include <vector>
 
-#include <troupe/routing/router.hpp>
+#include "router/core/router_core.hpp"
 
 #include "client.hpp"
 
@@ -36,23 +36,23 @@ class routing_client : public client {
   struct pending {
     request_ref what;
     server_index last = 0;
-    attempt_ref attempts[routing::call_state::attempts_recorded_max];
+    attempt_ref attempts[router::call_state::attempts_recorded_max];
   };
 
   static node_id id_of(server_index which) { return {10 + which}; }
   static server_index index_of(node_id node) { return static_cast<server_index>(node.value - 10); }
   pending& pending_of(call_id call);
-  void report(server_index which, routing::node_status status, time_point now);
+  void report(server_index which, router::node_status status, time_point now);
   void perform();
 
   const scenario& what_;
   stage& stage_;
   std::vector<proximity> zones_;
-  routing::router core_;
-  routing::service_ref service_;
+  router::router_core core_;
+  router::service_ref service_;
   std::vector<peer> peers_;
   std::vector<pending> pending_;  // by slot of the call
-  routing::actions out_;
+  router::actions out_;
   attempt_id failing_;  // the answer that is being delivered says that it failed
 };
 

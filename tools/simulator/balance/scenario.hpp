@@ -18,7 +18,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/rpc/criticality.hpp>
 
-#include "../aim.hpp"
+#include "../threshold.hpp"
 
 namespace troupe::simulator {
 

@@ -43,7 +43,7 @@ void server::begin_life() {
   service_ = admission::service_admission(options_of(*model_, self_));
   service_.life().launched({});
   service_.life().began();
-  meter_ = admission::service_meter(workers_);
+  meter_ = admission::service_time_estimator(workers_);
   queue_ = admission::request_queue(options_of(*model_, self_));
 }
 

@@ -14,13 +14,13 @@
 #include <utility>
 #include <vector>
 
-#include <troupe/admission/admission_controller.hpp>
-#include <troupe/admission/request_queue.hpp>
-#include <troupe/admission/service_meter.hpp>
-#include <troupe/rpc/load_report.hpp>
+#include "admission/admission_controller.hpp"
+#include "admission/request_queue.hpp"
+#include "admission/service_time_estimator.hpp"
+#include <troupe/detail/rpc/load_report.hpp>
 
-#include "happening.hpp"
-#include "ledger.hpp"
+#include "event.hpp"
+#include "request_table.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {
@@ -118,7 +118,7 @@ class server {
   duration stumble_{0};
   admission::admission_controller controller_;
   admission::service_admission service_;
-  admission::service_meter meter_;
+  admission::service_time_estimator meter_;
   std::vector<std::uint32_t> by_router_;  // in flight
 
   admission::request_queue queue_;

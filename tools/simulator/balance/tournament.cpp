@@ -4,7 +4,7 @@
 #include <limits>
 #include <mutex>
 
-#include "../../median.hpp"
+#include "../../lib/median.hpp"
 #include "../parallel.hpp"
 #include "../progress.hpp"
 #include "world.hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "../aim.hpp"
+#include "../threshold.hpp"
 #include "outcome.hpp"
 #include "scenario.hpp"
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "client.hpp"
-#include "happening.hpp"
+#include "event.hpp"
 #include "outcome.hpp"
 #include "server.hpp"
 
@@ -123,7 +123,7 @@ class world : public stage, public truth {
   void tick();
   void keep_alive();
 
-  // What goes wrong (world_troubles.cpp)
+  // What goes wrong (fault_injection.cpp)
   void plan_troubles();
   void plan(const incident& what);
   void add(duration at, change::kind what, server_index server, double value = 0);

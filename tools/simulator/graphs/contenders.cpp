@@ -4,10 +4,10 @@
 #include <deque>
 #include <unordered_map>
 
-#include <troupe/admission/request_queue.hpp>
-#include <troupe/base/nearest_name.hpp>
+#include "admission/request_queue.hpp"
+#include "base/did_you_mean.hpp"
 
-#include "desk.hpp"
+#include "admission_strategy.hpp"
 
 namespace troupe::simulator {
 

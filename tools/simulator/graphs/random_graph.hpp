@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "desk.hpp"
+#include "admission_strategy.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {

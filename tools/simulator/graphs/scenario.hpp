@@ -11,7 +11,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
-#include "../aim.hpp"
+#include "../threshold.hpp"
 
 namespace troupe::simulator {
 

@@ -7,7 +7,7 @@
 
 #include <troupe/base/result.hpp>
 
-#include "../aim.hpp"
+#include "../threshold.hpp"
 #include "scenario.hpp"
 #include "world.hpp"
 

@@ -9,10 +9,10 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/retry/throttle.hpp>
+#include "router/retry/throttle.hpp"
 
 #include "../event_queue.hpp"
-#include "desk.hpp"
+#include "admission_strategy.hpp"
 #include "entry_limits.hpp"
 #include "scenario.hpp"
 

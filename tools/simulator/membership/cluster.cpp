@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "cluster_inside.hpp"
+#include "cluster_impl.hpp"
 
 namespace troupe::simulator {
 
@@ -131,7 +131,7 @@ void cluster::tick(std::uint32_t node, const occurrence& what) {
   if (it.brain->next_deadline() > clock(it)) return schedule(node);
   if (node == recorded_node_) recorded_.push_back({clock(it), {}, {}});
   perform(node,
-          [](membership::core& brain, time_point now, membership::actions& out) { brain.tick(now, out); });
+          [](membership::swim& brain, time_point now, membership::actions& out) { brain.tick(now, out); });
 }
 
 // --- Time ------------------------------------------------------------------------------------------------

@@ -15,12 +15,12 @@
 #include <string>
 #include <vector>
 
-#include <troupe/membership/core.hpp>
+#include "membership/swim/swim.hpp"
 
 #include "../event_queue.hpp"
 #include "modes.hpp"
 #include "network.hpp"
-#include "witness.hpp"
+#include "invariant_checker.hpp"
 
 namespace troupe::simulator {
 
@@ -88,7 +88,7 @@ class cluster {
   const std::vector<std::uint32_t>& running_nodes() const { return up_; }
   bool paused(std::uint32_t node) const { return hears_nothing(nodes_[node]); }
   /// It runs.
-  const membership::core& brain(std::uint32_t node) const { return *nodes_[node].brain; }
+  const membership::swim& brain(std::uint32_t node) const { return *nodes_[node].brain; }
   node_id id(std::uint32_t node) const { return nodes_[node].id; }
   const witness& seen_by_all() const { return witness_; }
   witness& seen_by_all() { return witness_; }
@@ -124,7 +124,7 @@ class cluster {
 
  private:
   struct place {
-    std::unique_ptr<membership::core> brain;
+    std::unique_ptr<membership::swim> brain;
     std::string name;
     node_id id;
     std::uint32_t address = 0;
@@ -246,7 +246,7 @@ class cluster {
   counters counted_;
   std::function<void(membership::packet&)> forger_;
   std::uint32_t recorded_node_ = ~0u;
-  std::optional<membership::core> recorded_core_;
+  std::optional<membership::swim> recorded_core_;
   std::vector<recorded_call> recorded_;
   duration cpu_of_first_{0};
 };

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster.hpp"
-#include "cluster_inside.hpp"
+#include "cluster_impl.hpp"
 
 namespace troupe::simulator {
 
@@ -103,7 +103,7 @@ void cluster::arrive(std::uint32_t slot, std::uint32_t to, witness::arrival how)
   if (to == recorded_node_) recorded_.push_back({clock(it), from, packet.what});
   perform(
       to,
-      [&](membership::core& brain, time_point now, membership::actions& out) {
+      [&](membership::swim& brain, time_point now, membership::actions& out) {
         brain.receive(packet.what, from, now, out);
       },
       how);

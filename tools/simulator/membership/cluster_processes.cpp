@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster.hpp"
-#include "cluster_inside.hpp"
+#include "cluster_impl.hpp"
 
 namespace troupe::simulator {
 
@@ -47,7 +47,7 @@ void cluster::bring_up(std::uint32_t node, disk kept, new_address where) {
   it.paused_until = it.blocked_until = {};
   it.told_incarnation = it.told_version = ~std::uint64_t{0};
   it.limited = 0;
-  it.brain = std::make_unique<membership::core>(how_.mode.settings, identity{it.id, {it.epoch}}, it.name,
+  it.brain = std::make_unique<membership::swim>(how_.mode.settings, identity{it.id, {it.epoch}}, it.name,
                                                 address_of(it.address), random_(), clock(it));
   witness_.started(node, it.brain->self(), now_);
   witness_.isolated(node, network_.isolated(node) ? now_ : never);
@@ -64,7 +64,7 @@ void cluster::start(std::uint32_t node, const std::vector<std::uint32_t>& seeds,
                     new_address where) {
   bring_up(node, kept, where);
   nodes_[node].seeds = seeds;
-  perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+  perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
     brain.publish(offered(how_.services), "zone-" + std::to_string(node % 3), now, out);
     brain.set_mode(membership::mode::ready, now, out);
   });
@@ -81,7 +81,7 @@ void cluster::start(std::uint32_t node, const std::vector<std::uint32_t>& seeds,
 void cluster::ask_seeds(std::uint32_t node) {
   std::vector<endpoint> addresses;
   for (const auto seed : nodes_[node].seeds) addresses.push_back(address_of(nodes_[seed].address));
-  perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+  perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
     brain.join(addresses, now, out);
   });
 }
@@ -90,7 +90,7 @@ void cluster::start_together(std::uint32_t nodes) {
   while (size() < nodes) add();
   for (std::uint32_t node = 0; node < nodes; ++node) {
     bring_up(node, disk::kept, new_address::same);
-    perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+    perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
       brain.publish(offered(how_.services), "zone-" + std::to_string(node % 3), now, out);
       brain.set_mode(membership::mode::ready, now, out);
     });
@@ -122,7 +122,7 @@ void cluster::introduce_all() {
   for (std::uint32_t node = 0; node < size(); ++node) {
     const auto other = node == 0 ? size() - 1 : node - 1;
     all.from = nodes_[other].brain->self().self;
-    perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+    perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
       membership::sync_message opening;
       auto session = brain.begin_sync(address_of(nodes_[other].address), opening);
       session.retold = false;
@@ -182,13 +182,13 @@ void cluster::leave(std::uint32_t node, duration linger) {
   it.leaving = true;
   witness_.stopped(node, witness::ending::left, now_);
   perform(node,
-          [](membership::core& brain, time_point now, membership::actions& out) { brain.leave(now, out); });
+          [](membership::swim& brain, time_point now, membership::actions& out) { brain.leave(now, out); });
   queue_.push(now_ + linger, {occurrence::kind::end, node, 0, it.life});
 }
 
 void cluster::publish(std::uint32_t node, std::uint32_t services) {
   if (!nodes_[node].up || nodes_[node].leaving || paused(node)) return;
-  perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+  perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
     auto next = offered(services);
     next.front().weight = 100 + static_cast<std::uint32_t>(brain.self().document_version() % 1000);
     brain.publish(std::move(next), "zone-" + std::to_string(node % 3), now, out);
@@ -197,7 +197,7 @@ void cluster::publish(std::uint32_t node, std::uint32_t services) {
 
 void cluster::set_mode(std::uint32_t node, membership::mode mode) {
   if (!nodes_[node].up || nodes_[node].leaving || paused(node)) return;
-  perform(node, [&](membership::core& brain, time_point now, membership::actions& out) {
+  perform(node, [&](membership::swim& brain, time_point now, membership::actions& out) {
     brain.set_mode(mode, now, out);
   });
 }
@@ -209,7 +209,7 @@ void cluster::resume(std::uint32_t node) {
   const auto life = it.life;
   const auto ticks = [&] {
     if (it.life == life)
-      perform(node, [](membership::core& brain, time_point now, membership::actions& out) {
+      perform(node, [](membership::swim& brain, time_point now, membership::actions& out) {
         brain.tick(now, out);
       });
   };

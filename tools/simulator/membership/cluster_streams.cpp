@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster.hpp"
-#include "cluster_inside.hpp"
+#include "cluster_impl.hpp"
 
 namespace troupe::simulator {
 
@@ -66,7 +66,7 @@ void cluster::stream_opened(std::uint32_t slot) {
   if (!both_there(streams_[slot])) return stream_broken(slot);
   membership::sync_message first;
   const auto from = streams_[slot].from;
-  perform(from, [&](membership::core& brain, time_point, membership::actions&) {
+  perform(from, [&](membership::swim& brain, time_point, membership::actions&) {
     auto& it = streams_[slot];
     if (it.what == purpose::ping)
       first = brain.ask_presence(it.who);
@@ -114,14 +114,14 @@ void cluster::hear_on(std::uint32_t slot, std::uint32_t at) {
     const auto who = streams_[slot].who;
     close_stream(slot);
     if (heard.kind == membership::sync_kind::pong && heard.from == who)
-      perform(at, [&](membership::core& brain, time_point now, membership::actions& out) {
+      perform(at, [&](membership::swim& brain, time_point now, membership::actions& out) {
         brain.stream_answered(who, now, out);
       });
     return;
   }
   std::optional<membership::sync_message> answer;
   bool over = false;
-  perform(at, [&](membership::core& brain, time_point now, membership::actions& out) {
+  perform(at, [&](membership::swim& brain, time_point now, membership::actions& out) {
     auto& it = streams_[slot];
     auto& session = at == it.from ? it.mine : it.theirs;
     if (!session) session = brain.serve_sync();
@@ -149,14 +149,14 @@ void cluster::stream_broken(std::uint32_t slot) {
   auto theirs = std::move(it.theirs);
   close_stream(slot);
   if (from_there && what == purpose::sync)
-    perform(from, [&](membership::core& brain, time_point, membership::actions&) {
+    perform(from, [&](membership::swim& brain, time_point, membership::actions&) {
       if (mine)
         brain.end_sync(*mine);
       else
         brain.sync_failed();
     });
   if (to_there && theirs)
-    perform(to, [&](membership::core& brain, time_point, membership::actions&) { brain.end_sync(*theirs); });
+    perform(to, [&](membership::swim& brain, time_point, membership::actions&) { brain.end_sync(*theirs); });
 }
 
 void cluster::close_stream(std::uint32_t slot) {

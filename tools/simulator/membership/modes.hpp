@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include <troupe/membership/options.hpp>
+#include <troupe/membership/swim/options.hpp>
 
 #include "../option_names.hpp"
 

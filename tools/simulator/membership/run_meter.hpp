@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster.hpp"
-#include "play.hpp"
+#include "run.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {

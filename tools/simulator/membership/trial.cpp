@@ -4,7 +4,7 @@
 #include <atomic>
 #include <mutex>
 
-#include "../../median.hpp"
+#include "../../lib/median.hpp"
 #include "../parallel.hpp"
 #include "../progress.hpp"
 #include "random_faults.hpp"

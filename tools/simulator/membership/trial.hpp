@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "play.hpp"
+#include "run.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "../picture.hpp"
+#include "../chart.hpp"
 #include "../text_table.hpp"
 #include "trial.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "everything.capnp.h"
 
-#include <troupe/service/generated.hpp>
+#include <troupe/detail/api/generated.hpp>
 
 namespace acme::troupe {
 

@@ -3,7 +3,7 @@
 
 #include "streams.capnp.h"
 
-#include <troupe/service/generated.hpp>
+#include <troupe/detail/api/generated.hpp>
 
 namespace news {
 

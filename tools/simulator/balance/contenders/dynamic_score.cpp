@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include <troupe/balance/policy.hpp>
-#include <troupe/balance/replica_set.hpp>
+#include <troupe/balancing/policy.hpp>
+#include "balancing/replica_set.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::simulator {
@@ -14,63 +14,63 @@ namespace {
 const option_names& names() {
   static const auto all = [] {
     option_names into;
-    into.add(balance::options::list(),
-             [](void* o) -> void* { return &static_cast<routing::options*>(o)->balance; });
-    into.add(balance::weights::list(),
-             [](void* o) -> void* { return &static_cast<routing::options*>(o)->balance.weight; });
-    into.add(balance::ejection_options::list(),
-             [](void* o) -> void* { return &static_cast<routing::options*>(o)->balance.ejection; });
+    into.add(balancing::options::list(),
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance; });
+    into.add(balancing::weights::list(),
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance.weight; });
+    into.add(balancing::ejection_options::list(),
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance.ejection; });
     into.add(retry::options::list(),
-             [](void* o) -> void* { return &static_cast<routing::options*>(o)->retry; });
-    into.add(routing::options::list(), [](void* o) { return o; });
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->retry; });
+    into.add(router::options::list(), [](void* o) { return o; });
     return into;
   }();
   return all;
 }
 
-balance::distance distance_of(proximity far) {
+balancing::distance distance_of(proximity far) {
   switch (far) {
     case proximity::same_host:
-      return balance::distance::this_node;
+      return balancing::distance::this_node;
     case proximity::same_zone:
-      return balance::distance::same_zone;
+      return balancing::distance::same_zone;
     case proximity::same_region:
-      return balance::distance::same_region;
+      return balancing::distance::same_region;
     case proximity::remote:
-      return balance::distance::remote;
+      return balancing::distance::remote;
   }
-  return balance::distance::remote;
+  return balancing::distance::remote;
 }
 
-balance::outcome outcome_of(ending how) {
+balancing::outcome outcome_of(ending how) {
   switch (how) {
     case ending::success:
-      return balance::outcome::success;
+      return balancing::outcome::success;
     case ending::bounced:
-      return balance::outcome::bounced;
+      return balancing::outcome::bounced;
     case ending::refused:
-      return balance::outcome::overloaded;
+      return balancing::outcome::overloaded;
     case ending::failure:
     case ending::timed_out:
-      return balance::outcome::failure;
+      return balancing::outcome::failure;
   }
-  return balance::outcome::failure;
+  return balancing::outcome::failure;
 }
 
 class troupe_replicas final : public contender {
  public:
-  troupe_replicas(const contest& of, std::uint64_t seed, balance::policy_kind by)
+  troupe_replicas(const contest& of, std::uint64_t seed, balancing::policy_kind by)
       : of_(of),
         settings_(options_with(of.settings).value().balance),
         set_(settings_, mix(seed), time_point{}),
-        policy_(balance::make_policy(by)),
+        policy_(balancing::make_policy(by)),
         random_(seed),
         replicas_(of.servers, nobody),
         missed_(of.servers) {}
 
   std::optional<server_index> choose(const errand& what, time_point now) override {
-    balance::request wanted;
-    wanted.group = balance::replica_set::group_of(what.method);
+    balancing::request wanted;
+    wanted.group = balancing::replica_set::group_of(what.method);
     wanted.key = what.key;
     if (what.candidates.size() < present_) {
       among_.clear();
@@ -89,14 +89,14 @@ class troupe_replicas final : public contender {
   }
 
   void ended(const verdict& what, time_point now) override {
-    const balance::replica_index at = replicas_[what.from];
+    const balancing::replica_index at = replicas_[what.from];
     if (at == nobody) return;  // it has left
     auto& all = under_way_[at];
     const auto found = std::find_if(all.begin(), all.end(), [&](const sent& s) {
-      return s.at == what.sent && s.what.group == balance::replica_set::group_of(what.method);
+      return s.at == what.sent && s.what.group == balancing::replica_set::group_of(what.method);
     });
     if (found == all.end()) return;
-    balance::completion how;
+    balancing::attempt_result how;
     how.group = found->what.group;
     how.started = found->at;
     how.depth = found->what.depth;
@@ -121,25 +121,25 @@ class troupe_replicas final : public contender {
   void keep_alive(server_index server, bool answered) override {
     missed_[server] = answered ? 0 : missed_[server] + 1;
     if (replicas_[server] != nobody)
-      set_.set(replicas_[server], balance::standing::silent, missed_[server] >= silent_after);
+      set_.set(replicas_[server], balancing::health_flag::silent, missed_[server] >= silent_after);
   }
 
   // As membership tells a router: who comes back is a new replica, without history.
   void appeared(server_index which, time_point) override {
     if (replicas_[which] != nobody) return;
-    balance::replica_facts facts;
+    balancing::replica_facts facts;
     facts.node = {which + 1};
     facts.name = "s" + std::to_string(which);
     if (which < of_.zones.size()) facts.distance = distance_of(of_.zones[which]);
-    const balance::replica_index at = set_.add(std::move(facts));
-    set_.set(at, balance::standing::unreachable, false);
+    const balancing::replica_index at = set_.add(std::move(facts));
+    set_.set(at, balancing::health_flag::unreachable, false);
     replicas_[which] = at;
     if (at >= servers_.size()) servers_.resize(at + 1), under_way_.resize(at + 1);
     servers_[at] = which;
     ++present_;
   }
   void left(server_index which, time_point) override {
-    const balance::replica_index at = std::exchange(replicas_[which], nobody);
+    const balancing::replica_index at = std::exchange(replicas_[which], nobody);
     if (at == nobody) return;
     set_.remove(at);
     under_way_[at].clear();
@@ -149,19 +149,19 @@ class troupe_replicas final : public contender {
  private:
   struct sent {
     time_point at;
-    balance::choice what;
+    balancing::picked_replica what;
   };
   contest of_;
-  balance::options settings_;
-  balance::replica_set set_;
-  std::unique_ptr<balance::policy> policy_;
+  balancing::options settings_;
+  balancing::replica_set set_;
+  std::unique_ptr<balancing::policy> policy_;
   random_source random_;
-  static constexpr balance::replica_index nobody = ~balance::replica_index{0};
-  std::vector<balance::replica_index> replicas_;  // by server; nobody: not there
+  static constexpr balancing::replica_index nobody = ~balancing::replica_index{0};
+  std::vector<balancing::replica_index> replicas_;  // by server; nobody: not there
   std::vector<int> missed_;                       // by server: keep-alives in a row
   std::vector<server_index> servers_;             // by replica
   std::vector<std::vector<sent>> under_way_;      // by replica
-  std::vector<balance::replica_index> among_;
+  std::vector<balancing::replica_index> among_;
   std::size_t present_ = 0;
   std::uint32_t bounce_at_ = 0;
 };
@@ -170,22 +170,22 @@ class troupe_replicas final : public contender {
 
 result<void> read_setting(std::string_view name, std::string_view value, settings& into) {
   if (auto done = names().read(name, value, into); !done) return done;
-  routing::options trial;
+  router::options trial;
   return names().apply(into, &trial);
 }
 
-result<routing::options> options_with(const settings& changed) {
-  routing::options all;
+result<router::options> options_with(const settings& changed) {
+  router::options all;
   if (const auto done = names().apply(changed, &all); !done) return done.error();
   if (const auto sound = all.validate(); !sound) return sound.error();
   return all;
 }
 
 std::unique_ptr<contender> make_dynamic_score(const contest& of, std::uint64_t seed) {
-  return make_troupe(of, seed, balance::policy_kind::dynamic_score);
+  return make_troupe(of, seed, balancing::policy_kind::dynamic_score);
 }
 
-std::unique_ptr<contender> make_troupe(const contest& of, std::uint64_t seed, balance::policy_kind by) {
+std::unique_ptr<contender> make_troupe(const contest& of, std::uint64_t seed, balancing::policy_kind by) {
   return std::make_unique<troupe_replicas>(of, seed, by);
 }
 

@@ -84,7 +84,7 @@ const std::vector<entry>& everybody() {
   return all;
 }
 
-// "troupe:hcl" is our own policy of that name, as a router has it.
+// "troupe:prequal" is our own policy of that name, as a router has it.
 constexpr std::string_view ours = "troupe:";
 
 // "hcl_q.99" is HCL at that quantile, for sweeps.
@@ -111,7 +111,7 @@ result<std::unique_ptr<contender>> make_contender(std::string_view name, const c
   for (const auto& each : everybody())
     if (each.name == name) return each.make(of, seed);
   if (name.starts_with(ours)) {
-    const auto kind = balance::parse_policy_kind(name.substr(ours.size()));
+    const auto kind = balancing::parse_policy_kind(name.substr(ours.size()));
     if (!kind) return kind.error();
     return make_troupe(of, seed, *kind);
   }

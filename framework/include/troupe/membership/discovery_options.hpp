@@ -1,0 +1,24 @@
+// A node's role in the cluster, and how often it looks for members.
+#pragma once
+
+#include <cstdint>
+
+#include <troupe/base/option_list.hpp>
+#include <troupe/base/time.hpp>
+
+namespace troupe::membership {
+
+/// A `member` takes part: it is probed, and others learn of it. An `observer` only asks a member for what it
+/// knows, now and then: for tools that come and go.
+enum class role : std::uint8_t { member, observer };
+
+/// What each option is, and its bounds, stands in `list`.
+struct asking_periods {
+  /// While nobody is found by the names, it is every membership::options::join_retry.
+  duration resolve_period = std::chrono::seconds(30);
+  duration observe_period = std::chrono::milliseconds(500);
+
+  static option_list<asking_periods> list();
+};
+
+}  // namespace troupe::membership

@@ -1,0 +1,61 @@
+// Troupe's public interface, whole: what an application includes.
+//
+//   #include <troupe/troupe.hpp>
+//
+// What is named here, and what capnpc-troupe generates, is public: it is documented, and from 1.0 on it
+// changes with a major version only. Every other header of the framework is internal, may change with any
+// release, and lies beside these only because templates and inline functions need it.
+// framework/docs/glossary.md has the words.
+#pragma once
+
+// Values: results and errors, durations, identities and addresses, hashes of keys.
+#include <troupe/base/endpoint.hpp>
+#include <troupe/base/hash.hpp>
+#include <troupe/base/ids.hpp>
+#include <troupe/base/option_list.hpp>
+#include <troupe/base/random.hpp>
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
+
+// Calls: stubs, what a call failed of, several at once.
+#include <troupe/router/call_error.hpp>
+#include <troupe/affinity.hpp>
+#include <troupe/client.hpp>
+#include <troupe/when_all.hpp>
+#include <troupe/when_any.hpp>
+
+// Services: tasks, the context of a request, how a service is hosted.
+#include <troupe/application_error.hpp>
+#include <troupe/async_mutex.hpp>
+#include <troupe/context.hpp>
+#include <troupe/offload.hpp>
+#include <troupe/interceptor.hpp>
+#include <troupe/service.hpp>
+#include <troupe/sink.hpp>
+#include <troupe/source.hpp>
+#include <troupe/stream_response.hpp>
+#include <troupe/task.hpp>
+#include <troupe/upload.hpp>
+#include <troupe/server/service_config.hpp>
+
+// Virtual actors: one object for each key, its state, and where that is kept.
+#include <troupe/virtual_actors/sharding/options.hpp>
+#include <troupe/actor_key.hpp>
+#include <troupe/schedule.hpp>
+#include <troupe/state.hpp>
+#include <troupe/virtual_actor.hpp>
+#include <troupe/virtual_actors/storage/store.hpp>
+
+// Interfaces that are known at run time only: their shape, calls, JSON.
+#include <troupe/reflection/dynamic_client.hpp>
+#include <troupe/reflection/interface_view.hpp>
+#include <troupe/reflection/json.hpp>
+
+// Choosing replicas: policies of one's own, and why one was chosen.
+#include <troupe/balancing/explanation.hpp>
+#include <troupe/balancing/policy.hpp>
+
+// The node.
+#include <troupe/node/node.hpp>
+#include <troupe/config/options.hpp>
+#include <troupe/config/program_options.hpp>

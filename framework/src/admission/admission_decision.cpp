@@ -1,0 +1,90 @@
+#include <cmath>
+
+#include "admission/admission_decision.hpp"
+#include "base/format_bytes.hpp"
+
+namespace troupe::admission {
+
+namespace {
+
+std::string percent(double fraction) { return std::to_string(std::lround(fraction * 100)) + "%"; }
+
+std::string describe_queue(const rejection& rejected) {
+  return "queue length " + std::to_string(rejected.count) + ", waited " + format_duration(rejected.waited) +
+         ", expected further wait " + format_duration(rejected.expected_wait) + ", allowed " +
+         format_duration(rejected.allowed_wait) + ", expected execution time " +
+         format_duration(rejected.execution_time);
+}
+
+std::string describe_priority(const rejection& rejected) {
+  return "criticality " + std::string(rpc::to_string(rejected.criticality)) + ", level " +
+         percent(rejected.level);
+}
+
+std::string describe_overload(const rejection& rejected) {
+  switch (rejected.reason) {
+    case reject_reason::in_flight_limit:
+      return "the limit for " + std::string(rpc::to_string(rejected.criticality)) + " requests is " +
+             std::to_string(rejected.limit) + " in flight; raise hosting.in_flight_max or add replicas";
+    case reject_reason::memory_limit:
+      return "requests in flight take " + format_bytes(rejected.count) + " of " +
+             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.request_bytes_max";
+    case reject_reason::peer_memory_limit:
+      return "the node already holds " + format_bytes(rejected.count) +
+             " of this caller's requests and open streams; make fewer calls at once, or raise "
+             "server.peer_bytes_max (" +
+             format_bytes(rejected.limit) + ")";
+    case reject_reason::queue_size_limit:
+      return "the queue is limited to " + std::to_string(rejected.limit) +
+             " requests, and this one had the lowest priority (" + describe_priority(rejected) +
+             "); raise hosting.max_queue_size or add replicas";
+    case reject_reason::queue_delay_limit:
+      return "not all queued requests can start within the limit (" + describe_priority(rejected) + ", " +
+             describe_queue(rejected) + "); raise hosting.max_queue_delay or add replicas";
+    case reject_reason::deadline_check:
+      return "the request cannot meet its deadline (" + describe_queue(rejected) +
+             "); allow more time or add replicas";
+    case reject_reason::priority_shedding:
+      return "not all queued requests can run in time, and this one had the lowest priority (" +
+             describe_priority(rejected) + ", " + describe_queue(rejected) + "); send less or add replicas";
+    case reject_reason::fair_queuing:
+      return "not all queued requests can run in time, and " + percent(rejected.work_share) +
+             " of the work comes from this caller and method (" + describe_queue(rejected) +
+             "); send less or add replicas";
+    default:
+      return {};
+  }
+}
+
+}  // namespace
+
+std::string_view to_string(reject_reason reason) {
+  constexpr std::array<std::string_view, reject_reason_count> names = {
+      "in_flight_limit",   "memory_limit",   "peer_memory_limit", "queue_size_limit",
+      "queue_delay_limit", "deadline_check", "priority_shedding", "fair_queuing",
+      "draining",          "starting",       "restarting",        "injected_fault"};
+  return names[static_cast<std::size_t>(reason)];
+}
+
+std::string describe(const rejection& rejected) {
+  switch (rejected.reason) {
+    case reject_reason::draining:
+      return "draining";
+    case reject_reason::starting:
+      return "the service is being started";
+    case reject_reason::restarting:
+      return "the service is being restarted";
+    case reject_reason::injected_fault:
+      return "a fault was injected on purpose";
+    default:
+      return "overloaded (" + std::string(to_string(rejected.reason)) + "): " + describe_overload(rejected);
+  }
+}
+
+std::uint64_t admission_counters::total_rejected() const {
+  std::uint64_t total = 0;
+  for (const auto& by_reason : rejected) total += by_reason.count;
+  return total;
+}
+
+}  // namespace troupe::admission

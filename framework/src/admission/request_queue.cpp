@@ -1,0 +1,324 @@
+#include <algorithm>
+#include <cmath>
+#include <queue>
+#include <tuple>
+
+#include "admission/request_queue.hpp"
+
+namespace troupe::admission {
+
+namespace {
+
+/// The fraction of its timeout that a request should have to spare when it starts.
+constexpr double margin = 0.2;
+/// Congestion and shedding each end this long after their last evidence.
+constexpr duration evidence_lasts = 1s;
+/// Checks are this far apart for each queued request or flow, which limits them to a few percent of a core.
+constexpr duration check_interval_per_entry = 2us;
+/// How many starts a paced queue may make up for at once, after the worker was busy.
+constexpr int pacing_burst = 16;
+/// The work that a request counts as for fairness while its kind has no estimate.
+constexpr duration minimum_work = 1us;
+
+duration scaled(duration time, double factor) {
+  return duration(static_cast<duration::rep>(static_cast<double>(time.count()) * factor));
+}
+
+duration timeout_of(const queued_request& request) {
+  return std::max(request.deadline - request.arrived, duration::zero());
+}
+
+}  // namespace
+
+/// One pass of the stages that reject requests. The queue must be sorted.
+class request_queue::checker {
+ public:
+  checker(request_queue& queue, time_point now, std::vector<rejected_request>& rejected)
+      : queue_(queue), entries_(queue.heap_), options_(queue.options_), now_(now), rejected_(rejected) {}
+
+  /// Whether some request would start too late if all of them ran.
+  bool predicts_miss() const {
+    duration work_ahead{0};
+    for (const auto& request : entries_) {
+      if (request.kind->late_since && work_ahead > time_to_spare(request)) return true;
+      work_ahead += work_of(request);
+    }
+    return false;
+  }
+
+  /// Rejects requests until all others are expected to start in time.
+  void shed() {
+    duration work_ahead{0};
+    for (std::size_t i = 0; i < entries_.size(); ++i) {
+      auto& request = entries_[i];
+      if (!request.kind->late_since)
+        candidates_.push(&request);
+      else if (is_hopeless(i))
+        reject(request, own_reason(request, duration::zero()), duration::zero());
+      else if (options_.priority_shedding)
+        work_ahead = make_room_for(request, work_ahead);
+      else if (work_ahead > std::max(allowed_wait(request), duration::zero()))
+        reject(request, own_reason(request, work_ahead), work_ahead);
+      if (!request.is_rejected) work_ahead += work_of(request);
+    }
+  }
+
+  void enforce_size_limit() {
+    std::vector<entry*> remaining;
+    for (auto& request : entries_)
+      if (!request.is_rejected) remaining.push_back(&request);
+    if (remaining.size() <= queue_.capacity()) return;
+    const auto excess = remaining.begin() + static_cast<std::ptrdiff_t>(queue_.capacity());
+    std::nth_element(remaining.begin(), excess, remaining.end(), higher_priority{});
+    for (auto lowest = excess; lowest != remaining.end(); ++lowest)
+      reject(**lowest, reject_reason::queue_size_limit, duration::zero());
+  }
+
+ private:
+  struct higher_priority {
+    bool operator()(const entry* a, const entry* b) const {
+      return std::tie(a->tier, a->level, b->sequence) > std::tie(b->tier, b->level, a->sequence);
+    }
+  };
+
+  duration work_of(const entry& request) const {
+    return options_.deadline_check ? request.kind->work : duration::zero();
+  }
+  /// How much longer the request can wait and still meet its deadline and max_queue_delay. May be negative.
+  duration time_to_spare(const entry& request) const {
+    return queue_.longest_useful_wait(request) - (now_ - request.arrived);
+  }
+  /// The same with the margin, which leaves the request's caller time for its further calls.
+  duration allowed_wait(const entry& request) const {
+    if (!options_.priority_shedding || !arrived_in_overload(request)) return time_to_spare(request);
+    return std::min(time_to_spare(request),
+                    scaled(timeout_of(request), 1 - margin) - (now_ - request.arrived));
+  }
+
+  /// Whether the request should have started already. The estimate may be wrong, so the request still gets
+  /// its chance if it is the last of its tier, unless its time has actually run out.
+  bool is_hopeless(std::size_t index) const {
+    const auto& request = entries_[index];
+    const bool is_last_of_tier = index + 1 == entries_.size() || entries_[index + 1].tier != request.tier;
+    return is_last_of_tier ? now_ - request.arrived >= queue_.max_wait(request)
+                           : allowed_wait(request) < duration::zero();
+  }
+
+  /// Sheds the lowest priorities among `request` and those ahead of it, until it starts in time or is shed
+  /// itself. Returns the work that remains ahead of it.
+  duration make_room_for(entry& request, duration work_ahead) {
+    candidates_.push(&request);
+    while (!request.is_rejected && work_ahead > std::max(allowed_wait(request), duration::zero())) {
+      auto& lowest = *candidates_.top();
+      candidates_.pop();
+      const bool is_for_delay = exceeds_queue_delay(request, work_ahead);
+      reject(lowest, is_for_delay ? reject_reason::queue_delay_limit : shedding_reason(lowest), work_ahead);
+      if (&lowest != &request) work_ahead -= work_of(lowest);
+    }
+    return work_ahead;
+  }
+
+  bool exceeds_queue_delay(const entry& request, duration further_wait) const {
+    return options_.max_queue_delay > duration::zero() &&
+           now_ - request.arrived + further_wait >= options_.max_queue_delay;
+  }
+  reject_reason own_reason(const entry& request, duration further_wait) const {
+    if (exceeds_queue_delay(request, further_wait)) return reject_reason::queue_delay_limit;
+    return further_wait >= time_to_spare(request) ? reject_reason::deadline_check : shedding_reason(request);
+  }
+  reject_reason shedding_reason(const entry& request) const {
+    const bool dominates = options_.fair_queuing && queue_.flows_.dominates(request.flow, now_);
+    return dominates ? reject_reason::fair_queuing : reject_reason::priority_shedding;
+  }
+
+  void reject(entry& request, reject_reason reason, duration expected_wait) {
+    request.is_rejected = true;
+    rejected_.push_back({request.id,
+                         {.reason = reason,
+                          .count = entries_.size(),
+                          .limit = options_.max_queue_size,
+                          .criticality = request.criticality,
+                          .level = request.level,
+                          .work_share = queue_.flows_.fraction_of(request.flow),
+                          .waited = now_ - request.arrived,
+                          .expected_wait = expected_wait,
+                          .allowed_wait = std::max(allowed_wait(request), duration::zero()),
+                          .execution_time = queue_.execution_time(request)}});
+  }
+
+  const request_queue& queue_;
+  std::vector<entry>& entries_;
+  const options& options_;
+  time_point now_;
+  std::vector<rejected_request>& rejected_;
+  std::priority_queue<entry*, std::vector<entry*>, higher_priority> candidates_;  // the lowest on top
+};
+
+bool request_queue::runs_before(const entry& a, const entry& b) {
+  return std::tie(b.tier, a.order_time, a.sequence) < std::tie(a.tier, b.order_time, b.sequence);
+}
+
+request_queue::estimates& request_queue::estimates_for(const queued_request& request) {
+  // The timeout of the whole chain, because the time that remains for a nested call varies.
+  const double timeout = to_seconds(timeout_of(request)) + to_seconds(request.age);
+  return estimates_[{request.method, std::ilogb(1 + timeout * 1000) / 2}];
+}
+
+duration request_queue::max_wait(const queued_request& request) const {
+  if (options_.max_queue_delay == duration::zero()) return timeout_of(request);
+  return std::min(timeout_of(request), options_.max_queue_delay);
+}
+
+duration request_queue::execution_time(const entry& request) const {
+  if (!options_.deadline_check) return duration::zero();
+  // Capped, so that a wrong estimate cannot reject a request that has hardly waited.
+  return std::min(request.kind->execution_time, scaled(timeout_of(request), 1 - margin));
+}
+
+duration request_queue::longest_useful_wait(const entry& request) const {
+  return std::min(timeout_of(request) - execution_time(request), max_wait(request));
+}
+
+time_point request_queue::late_at(const queued_request& request) const {
+  return request.arrived + scaled(max_wait(request), 1 - margin);
+}
+
+void request_queue::set_order(entry& request) const {
+  request.tier = 0;
+  request.order_time = state_ == state::normal ? request.arrived - request.age : request.deadline;
+  if (state_ != state::shedding) return;
+  if (options_.priority_shedding) {
+    const auto rank =
+        request.is_reentrant ? rpc::criticalities : static_cast<std::size_t>(request.criticality);
+    request.tier = static_cast<std::uint8_t>(2 * rank);
+    // A high level moves a whole call chain forward. No request gains or loses more than the margin against
+    // the average one, so a steady load that has the margin to spare still meets its deadlines.
+    const double level = arrived_in_overload(request) ? request.level : 1;
+    const double advance = request.kind->late_since ? 2 * margin * level : 0;
+    request.order_time -= scaled(timeout_of(request), advance) + scaled(request.age, advance);
+  }
+  if (options_.fair_queuing && !flows_.is_exceeded_by(request.flow)) ++request.tier;
+}
+
+void request_queue::push(const queued_request& request, time_point now) {
+  if (state_ != state::normal && heap_.empty() && request.arrived > congested_until_) enter(state::normal);
+  entry added{request, &estimates_for(request), next_sequence_++};
+  flows_.record_arrival(request.flow, std::max(added.kind->work, minimum_work), now);
+  earliest_late_ = std::min(earliest_late_, late_at(request));
+  set_order(added);
+  heap_.push_back(added);
+  std::push_heap(heap_.begin(), heap_.end(), runs_after);
+}
+
+std::optional<std::uint32_t> request_queue::pop(time_point now, std::vector<rejected_request>& rejected) {
+  const bool is_paced = now < next_start_;
+  if (!is_paced) record_start_interval(now);
+  if (heap_.empty()) return std::nullopt;
+  const bool needs_check = state_ == state::normal
+                               ? now <= congested_until_ || heap_.size() > capacity() || has_late_request(now)
+                               : now >= next_check_;
+  if (needs_check) check(now, rejected);
+  if (heap_.empty()) last_start_.reset();
+  if (heap_.empty() || is_paced) return std::nullopt;
+
+  std::pop_heap(heap_.begin(), heap_.end(), runs_after);
+  const entry next = heap_.back();
+  heap_.pop_back();
+  flows_.record_start(std::max(next.kind->work, minimum_work));
+  if (now >= next.deadline) return next.id;
+  if (!heap_.empty()) last_start_ = start{next.kind, now};
+  if (state_ != state::normal && options_.deadline_check) {
+    const auto spacing = next.kind->work_after_start;
+    next_start_ = std::max(next_start_, now - pacing_burst * spacing) + spacing;
+  }
+  return next.id;
+}
+
+void request_queue::record_start_interval(time_point now) {
+  if (!last_start_) return;
+  auto& kind = *last_start_->kind;
+  kind.start_intervals.add(now - last_start_->time, now);
+  // Fair queuing needs a first estimate before the queue is congested.
+  if (kind.work == duration::zero()) kind.work = kind.start_intervals.mean(now);
+  last_start_.reset();
+}
+
+bool request_queue::has_late_request(time_point now) {
+  if (now <= earliest_late_) return false;
+  earliest_late_ = never;
+  for (const auto& request : heap_) earliest_late_ = std::min(earliest_late_, late_at(request));
+  return now > earliest_late_;
+}
+
+void request_queue::mark_late(estimates& kind, time_point now) {
+  if (!kind.late_since) kind.late_since = next_sequence_;
+  congested_until_ = now + evidence_lasts;
+}
+
+void request_queue::update_congestion(time_point now) {
+  duration backlog{0};
+  for (const auto& request : heap_) backlog += request.kind->work;
+  for (const auto& request : heap_) {
+    if (now > late_at(request)) mark_late(*request.kind, now);
+    // Such a request is on time only because the congested queue lets it overtake, or sheds others for it.
+    if (backlog > scaled(longest_useful_wait(request), 1 - margin)) congested_until_ = now + evidence_lasts;
+  }
+  if (heap_.size() > capacity() || now < next_start_) congested_until_ = now + evidence_lasts;
+}
+
+void request_queue::enter(state next) {
+  state_ = next;
+  if (next == state::normal)
+    for (auto& [key, kind] : estimates_) kind.late_since.reset();
+  for (auto& request : heap_) set_order(request);
+  std::sort(heap_.begin(), heap_.end(), runs_before);  // a sorted vector is also a heap
+}
+
+void request_queue::check(time_point now, std::vector<rejected_request>& rejected) {
+  for (auto& [key, kind] : estimates_) {
+    kind.execution_time = kind.execution_times.p90(now);
+    kind.work_after_start = kind.resumed_work.mean(now);
+    kind.work = std::max(kind.start_intervals.mean(now), kind.work_after_start);
+  }
+  update_congestion(now);
+  next_check_ = now + check_interval_per_entry * std::ssize(heap_);
+  if (now >= next_flow_update_) {
+    flows_.update();
+    next_flow_update_ = now + check_interval_per_entry * static_cast<duration::rep>(flows_.size());
+  }
+  if (now > congested_until_) return enter(state::normal);
+  enter(now > shedding_until_ ? state::congested : state::shedding);
+
+  checker stages(*this, now, rejected);
+  if (heap_.size() > capacity() || stages.predicts_miss()) {
+    shedding_until_ = now + evidence_lasts;
+    if (state_ != state::shedding) enter(state::shedding);
+  }
+  if (state_ != state::shedding) return;
+  stages.shed();
+  stages.enforce_size_limit();
+  std::erase_if(heap_, [](const entry& request) { return request.is_rejected; });
+}
+
+void request_queue::record_execution(const queued_request& request, time_point started, time_point suspended,
+                                     time_point now) {
+  auto& kind = estimates_for(request);
+  kind.execution_times.add(now - started, now);
+  // Resumed work is not attributed to single requests, but on average each one gets its own.
+  const auto resumed = now > suspended ? std::exchange(resumed_work_, duration::zero()) : duration::zero();
+  kind.resumed_work.add(std::min(resumed, now - suspended), now);
+  // A handler that awaits for most of the timeout misses its deadline after a wait that is not yet late.
+  const bool waited_long = started - request.arrived > scaled(timeout_of(request), margin);
+  if (now > request.deadline && waited_long) mark_late(kind, now);
+}
+
+std::vector<std::uint32_t> request_queue::take_all() {
+  std::vector<std::uint32_t> ids;
+  ids.reserve(heap_.size());
+  for (const auto& request : heap_) ids.push_back(request.id);
+  heap_.clear();
+  last_start_.reset();
+  return ids;
+}
+
+}  // namespace troupe::admission

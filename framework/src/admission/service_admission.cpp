@@ -1,0 +1,51 @@
+#include <algorithm>
+#include <array>
+
+#include "admission/service_admission.hpp"
+
+namespace troupe::admission {
+
+std::uint32_t service_admission::limit(rpc::criticality criticality) const {
+  if (!options_.priority_shedding) return options_.in_flight_max;
+  constexpr std::array<std::uint64_t, rpc::criticalities> percent = {70, 90, 100};
+  const auto hundredths = options_.in_flight_max * percent[static_cast<std::size_t>(criticality)];
+  return static_cast<std::uint32_t>((hundredths + 99) / 100);
+}
+
+bool service_admission::should_bounce(std::uint32_t threshold, const service_time_estimator::begun& started) const {
+  return in_flight_ + overdue_ > started.serving &&
+         in_flight_ - suspended_in_flight(started.suspended) >= threshold;
+}
+
+bool service_admission::mark_overdue() {
+  if (overdue_ >= options_.in_flight_max) return false;
+  --in_flight_;
+  ++overdue_;
+  return true;
+}
+
+void service_admission::count_rejection(const rejection& rejected) {
+  auto& by_reason = counters_.rejected[static_cast<std::size_t>(rejected.reason)];
+  ++by_reason.count;
+  by_reason.latest = rejected;
+}
+
+std::uint32_t service_admission::suspended_in_flight(std::uint32_t suspended) const {
+  return std::min(suspended - std::min(overdue_, suspended), in_flight_);
+}
+
+rpc::load_report service_admission::report(const service_time_estimator::reading& times,
+                                           std::uint32_t from_caller) const {
+  const bool is_full = in_flight_ >= limit(rpc::criticality::normal);
+  return {.in_flight = in_flight_,
+          .suspended = suspended_in_flight(times.suspended),
+          .yours = from_caller,
+          .workers = options_.workers,
+          .limit = options_.in_flight_max,
+          .queue_delay = times.queue_delay,
+          .service_time = times.service_time,
+          .service_age = times.service_age,
+          .flags = is_full ? rpc::load_flag::overloaded : rpc::load_flag::none};
+}
+
+}  // namespace troupe::admission

@@ -1,0 +1,115 @@
+#include <utility>
+
+#include "runtime/clock.hpp"
+#include <troupe/base/ids.hpp>
+#include "rpc/log_context.hpp"
+#include <troupe/context.hpp>
+#include "api/cancellation_scope.hpp"
+#include "api/handler_host.hpp"
+#include "server/incoming_request.hpp"
+#include <troupe/detail/server/result_stream.hpp>
+
+namespace troupe {
+
+context::context(server::request_ptr request, const std::shared_ptr<router::channel>& port,
+                 handler_host& host)
+    : request_(std::move(request)), port_(port), host_(host) {}
+
+context::~context() {
+  if (reads_ != nullptr) reads_->forget();
+  if (stream_) stream_->close();  // before its request goes back
+}
+
+duration context::remaining() const { return deadline() - runtime::now(); }
+
+time_point context::deadline() const {
+  return stream_ && stream_->has_begun() ? never : request_->deadline();
+}
+
+const std::shared_ptr<server::result_stream>& internal::context_access::stream(context& ctx) {
+  if (!ctx.stream_) ctx.stream_ = std::make_shared<server::result_stream>(*ctx.request_);
+  return ctx.stream_;
+}
+
+void internal::context_access::track_read(const context& ctx, const router::call_ptr& call,
+                                          const std::shared_ptr<router::channel>& channel) {
+  if (ctx.reads_ == nullptr) {
+    if (ctx.stream_ || !ctx.host_.only_reads(*ctx.request_)) return;
+    auto scope = std::make_unique<cancellation_scope>();
+    ctx.reads_ = scope.get();
+    ctx.request_->tell_of_cancellation(std::move(scope));
+  }
+  ctx.reads_->add(call, channel);
+  if (ctx.cancelled()) ctx.reads_->on_cancelled(*ctx.request_);
+}
+
+bool context::cancelled() const { return request_->cancelled(); }
+
+rpc::criticality context::criticality() const { return request_->criticality(); }
+
+unsigned context::attempt() const { return request_->number(); }
+
+const std::string& context::caller() const { return request_->caller_name(); }
+
+const principal* context::caller_shown() const { return request_->caller_shown(); }
+
+const std::string& context::forwarded_by() const { return request_->forwarded_by(); }
+
+std::string_view context::chain() const { return request_->chain(); }
+
+std::string context::call_id() const { return call_name(request_->caller(), request_->call()); }
+
+std::string context::first_caller() const {
+  const auto* const shown = caller_shown();
+  // A client speaks for itself alone.
+  if (shown == nullptr || shown->kind == principal_kind::node)
+    if (const auto claimed = wire::first_caller_of(request_->message()); !claimed.empty())
+      return std::string(claimed);
+  return shown != nullptr ? to_string(*shown) : std::string();
+}
+
+trace_context context::trace() const { return request_->trace(); }
+
+duration context::age() const { return runtime::now() - request_->chain_began(); }
+
+std::string_view context::metadata(std::string_view key) const {
+  return wire::metadata_of(request_->message(), key);
+}
+
+spdlog::logger& context::log() {
+  if (!log_) {
+    auto& all = host_.log();
+    const auto call = call_id();
+    log_ = all.clone(rpc::log_context{all.name(), call, trace()}.text());
+  }
+  return *log_;
+}
+
+void context::spawn(task<> what) const {
+  actor_ != nullptr ? actor_->spawn(std::move(what)) : host_.keep(std::move(what));
+}
+
+void context::remind(std::string_view name, const schedule& when) const {
+  if (actor_ == nullptr)
+    throw application_error(code::failed_precondition,
+                            "only a virtual actor has reminders: see $Troupe.virtualActor");
+  actor_->set_reminder(name, when);
+}
+
+void context::fail(code code, std::string_view text) {
+  request_->fail(code, text, server::incoming_request::executed::yes);
+}
+
+void context::fail_with_advice(const call_error& problem) {
+  request_->fail(problem.code, problem.text, server::incoming_request::executed::yes, problem.advice);
+}
+
+capnp::AnyPointer::Builder context::results_builder() { return request_->results(); }
+
+void context::skip_handler() { request_->answer(); }
+
+void context::refuse(code code, std::string_view text) {
+  request_->fail(code, text, server::incoming_request::executed::no);
+}
+
+}  // namespace troupe

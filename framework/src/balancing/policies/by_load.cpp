@@ -1,0 +1,12 @@
+#include "balancing/policies/by_load.hpp"
+#include "balancing/policies/pick_min.hpp"
+
+namespace troupe::balancing {
+
+std::unique_ptr<policy> make_by_load() { return std::make_unique<by_load>(); }
+
+preference by_load::pick(const candidates& among, const request&, random_source& random) {
+  return {pick_min(among, burdens_, random, [&](replica_index i) { return among.fullness(i); })};
+}
+
+}  // namespace troupe::balancing

@@ -1,0 +1,12 @@
+#include "balancing/policies/p2c.hpp"
+#include "balancing/policies/peak_ewma.hpp"
+
+namespace troupe::balancing {
+
+std::unique_ptr<policy> make_peak_ewma() { return std::make_unique<peak_ewma>(); }
+
+preference peak_ewma::pick(const candidates& among, const request&, random_source& random) {
+  return {pick_p2c(among, random, [&](replica_index i) { return among.latency(i); })};
+}
+
+}  // namespace troupe::balancing

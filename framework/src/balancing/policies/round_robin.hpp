@@ -1,0 +1,20 @@
+// Each in turn, in the order of their indices. O(log replicas).
+#pragma once
+
+#include <string_view>
+
+#include <troupe/balancing/policy.hpp>
+
+namespace troupe::balancing {
+
+class round_robin final : public policy {
+ public:
+  std::string_view name() const override { return "round_robin"; }
+  preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<round_robin>(*this); }
+
+ private:
+  replica_index next_ = 0;
+};
+
+}  // namespace troupe::balancing

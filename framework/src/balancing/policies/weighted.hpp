@@ -1,0 +1,21 @@
+// In proportion to the weight that each node states for the service (replica_facts::weight). O(replicas).
+#pragma once
+
+#include <string_view>
+
+#include "balancing/policies/smooth_wrr.hpp"
+#include <troupe/balancing/policy.hpp>
+
+namespace troupe::balancing {
+
+class weighted final : public policy {
+ public:
+  std::string_view name() const override { return "weighted"; }
+  preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<weighted>(*this); }
+
+ private:
+  smooth_wrr turns_;
+};
+
+}  // namespace troupe::balancing

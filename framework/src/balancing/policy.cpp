@@ -1,0 +1,16 @@
+#include <array>
+#include <cstddef>
+
+#include <troupe/balancing/policy.hpp>
+
+namespace troupe::balancing {
+
+std::unique_ptr<policy> make_policy(policy_kind kind) {
+  static constexpr std::array makers = {
+#define TROUPE_POLICY(name) &make_##name,
+#include <troupe/balancing/policies.def>
+  };
+  return makers[static_cast<std::size_t>(kind)]();
+}
+
+}  // namespace troupe::balancing

@@ -1,0 +1,126 @@
+#include <algorithm>
+#include <cerrno>
+#include <string>
+#include <utility>
+
+#include <kj/debug.h>
+
+#include "base/escape.hpp"
+#include "gateway/acceptor.hpp"
+#include "gateway/yielding_stream.hpp"
+#include "net/os_interface.hpp"
+#include "net/process.hpp"
+#include "net/tcp_options.hpp"
+#include <troupe/detail/wire/kj_errors.hpp>
+
+namespace troupe::gateway {
+
+namespace {
+
+constexpr int accepts_per_batch = 64;
+constexpr auto accept_backoff = 100 * kj::MILLISECONDS;
+
+/// Leaves a quarter of the process's file descriptors for links and files.
+std::size_t connection_limit(const options& config) {
+  return std::min(config.connections_max, net::descriptors_max() / 4 * 3);
+}
+
+}  // namespace
+
+acceptor::acceptor(kj::AsyncIoContext& io, const options& config, const node_interface& node)
+    : io_(io),
+      timer_(io.provider->getTimer()),
+      config_(config),
+      node_(node),
+      table_(std::make_shared<connection_table>(connection_limit(config))),
+      budget_(std::make_shared<memory_budget>(config.address_buffer_max, config.buffer_max)),
+      connections_(*this) {}
+
+void acceptor::add_port(route_set kind, net::owned_fd socket, kj::Own<protocol> handler) {
+  using fd_observer = kj::UnixEventPort::FdObserver;
+  auto observer = kj::heap<fd_observer>(io_.unixEventPort, socket.get(), fd_observer::OBSERVE_READ);
+  ports_.add(port{kind, std::move(socket), kj::mv(observer), kj::mv(handler)});
+}
+
+kj::Promise<void> acceptor::run() {
+  kj::Promise<void> all = kj::NEVER_DONE;
+  for (auto& listener : ports_) all = all.exclusiveJoin(accept_forever(listener));
+  return all;
+}
+
+kj::Promise<void> acceptor::close() {
+  auto drained = kj::heapArrayBuilder<kj::Promise<void>>(ports_.size());
+  for (auto& listener : ports_) {
+    listener.observer = nullptr;
+    listener.socket = net::owned_fd();
+    drained.add(listener.handler->drain());
+  }
+  return kj::joinPromises(drained.finish());
+}
+
+kj::Promise<void> acceptor::accept_forever(port& listener) {
+  return accept_batch(listener).then([this, &listener] { return accept_forever(listener); });
+}
+
+kj::Promise<void> acceptor::accept_batch(port& listener) {
+  for (int i = 0; i < accepts_per_batch; ++i) {
+    net::socket_address peer;
+    auto socket = net::os_interface::here().accept(listener.socket.get(), peer);
+    const int failure = errno;
+    if (socket.get() >= 0) {
+      admit(listener, std::move(socket), net::from_kernel(peer.storage));
+    } else if (failure == EAGAIN) {
+      return listener.observer->whenBecomesReadable();
+    } else if (failure != ECONNABORTED && failure != EINTR) {
+      node_.log_throttled("cannot accept connections: " + net::describe_errno(failure) +
+                          (failure == EMFILE ? "; raise the limit on file descriptors (ulimit -n)" : ""));
+      for (const auto id : table_->silent(time_of(timer_))) evict(id);
+      return timer_.afterDelay(accept_backoff);
+    }
+  }
+  // Timers fire after the event loop has polled, so a flood of connections does not starve the open ones.
+  return timer_.afterDelay(0 * kj::SECONDS);
+}
+
+void acceptor::admit(port& listener, net::owned_fd socket, const endpoint& peer) {
+  const auto address = client_address_of(peer);
+  const auto [accepted, evicted] = table_->add({address, listener.kind}, time_of(timer_));
+  if (evicted || !accepted)
+    node_.log_throttled("the limit of " + std::to_string(table_->capacity()) +
+                        " connections is reached (gateway.connections_max, or 3/4 of ulimit -n): " +
+                        (accepted ? "closed one to admit " : "rejected ") + to_string(peer));
+  if (evicted) evict(*evicted);
+  if (!accepted) return;
+  const client_connection client{table_, budget_, timer_, *accepted, address};
+  auto eviction = kj::newPromiseAndFulfiller<void>();
+  evictions_.emplace(client.id, kj::mv(eviction.fulfiller));
+  // If the peer has already reset the connection, `serve` throws instead of returning a broken promise.
+  connections_.add(kj::evalNow([&] { return listener.handler->serve(wrap(std::move(socket)), client, ""); })
+                       .exclusiveJoin(kj::mv(eviction.promise))
+                       .attach(kj::defer([this, id = client.id] {
+                         table_->remove(id);
+                         evictions_.erase(id);
+                       })));
+}
+
+kj::Own<kj::AsyncIoStream> acceptor::wrap(net::owned_fd socket) {
+  if (!net::set_no_delay(socket.get()) ||
+      !net::set_write_timeout(socket.get(), config_.write_timeout))
+    KJ_FAIL_SYSCALL("setsockopt", errno);
+  using provider = kj::LowLevelAsyncIoProvider;
+  auto stream = io_.lowLevelProvider->wrapSocketFd(
+      socket.release(), provider::TAKE_OWNERSHIP | provider::ALREADY_CLOEXEC | provider::ALREADY_NONBLOCK);
+  return kj::heap<yielding_stream>(kj::mv(stream), timer_);
+}
+
+void acceptor::evict(connection_id id) {
+  table_->remove(id);
+  evictions_.at(id)->fulfill();
+}
+
+void acceptor::taskFailed(kj::Exception&& failure) {
+  if (failure.getType() == kj::Exception::Type::DISCONNECTED) return;  // clients may leave at any time
+  node_.log_throttled("closed a connection after an error: " + printable_entry(wire::reason_of(failure)));
+}
+
+}  // namespace troupe::gateway

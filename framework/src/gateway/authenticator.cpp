@@ -1,0 +1,104 @@
+#include <algorithm>
+#include <cctype>
+#include <stdexcept>
+#include <utility>
+
+#include <troupe/base/principal.hpp>
+#include "security/private_file.hpp"
+#include "gateway/authenticator.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+constexpr const char* tokens_file = "the tokens file";
+constexpr auto recheck_interval = 1 * kj::SECONDS;
+constexpr auto unknown_token_log_interval = 10 * kj::SECONDS;
+
+/// Empty if `authorization` has another scheme. Schemes are case-insensitive (RFC 9110, 11.1).
+std::string_view bearer_token(std::string_view authorization) {
+  constexpr std::string_view scheme = "bearer ";
+  const auto same_letter = [](char lower, unsigned char any) { return lower == std::tolower(any); };
+  if (authorization.size() < scheme.size() ||
+      !std::equal(scheme.begin(), scheme.end(), authorization.begin(), same_letter))
+    return {};
+  return authorization.substr(scheme.size());
+}
+
+}  // namespace
+
+authenticator::authenticator(const options& config, const node_interface& node, kj::Timer& timer)
+    : config_(config), node_(node), timer_(timer), next_reload_at_(timer.now()), next_log_at_(timer.now()) {
+  if (config.tokens.empty()) return;
+  loaded_version_ = security::file_version(config.tokens);
+  const auto text = security::read_trusted_file(tokens_file, config.tokens);
+  if (!text) throw std::runtime_error(text.error().text);
+  tokens_ = tokens::parse(*text, config.tokens);
+  if (!tokens_.problems().empty()) throw std::runtime_error(tokens_.problems().front());
+  if (const auto is_private = security::read_private_file(tokens_file, config.tokens); !is_private)
+    node_.warn(is_private.error().text);
+}
+
+// The tokens are always those that the file lists now. Keeping the previous ones after an error would keep a
+// revoked token alive.
+void authenticator::reload_tokens() {
+  if (timer_.now() < next_reload_at_) return;
+  next_reload_at_ = timer_.now() + recheck_interval;
+  const auto version = security::file_version(config_.tokens);
+  if (version == loaded_version_) return;
+  const auto text = security::read_trusted_file(tokens_file, config_.tokens);
+  if (!text) {
+    if (loaded_version_) node_.warn(text.error().text + "; all tokens are rejected until this is fixed");
+    tokens_ = {};
+    loaded_version_.reset();
+    return;
+  }
+  loaded_version_ = version;
+  tokens_ = tokens::parse(*text, config_.tokens);
+  for (const auto& problem : tokens_.problems()) node_.warn(problem + "; the token on this line is rejected");
+}
+
+result<std::string> authenticator::authenticate(const credentials& presented) {
+  if (!config_.tokens.empty() && !presented.authorization.empty())
+    return authenticate_token(presented.authorization);
+  if (!presented.certified.empty()) {
+    if (is_external_principal(presented.certified)) return presented.certified;
+    return error{code::unauthenticated,
+                 "the gateway accepts only client and operator certificates, not that of " +
+                     presented.certified + "; see troupe certs issue --kind"};
+  }
+  if (config_.allow_anonymous || (config_.tokens.empty() && config_.client_authority.empty()))
+    return std::string(principal_kind::anonymous);
+  if (config_.tokens.empty())
+    return error{code::unauthenticated, "this gateway requires a client certificate, over HTTPS"};
+  return error{code::unauthenticated,
+               "this gateway requires a token; send the header Authorization: Bearer TOKEN, or call "
+               "Gateway.authenticate over Cap'n Proto RPC"};
+}
+
+result<std::string> authenticator::authenticate_token(std::string_view authorization) {
+  const auto token = bearer_token(authorization);
+  if (token.empty())
+    return error{code::unauthenticated, "unsupported Authorization header; send Authorization: Bearer TOKEN"};
+  reload_tokens();
+  if (auto principal = tokens_.principal_of(token)) return *std::move(principal);
+  if (timer_.now() >= next_log_at_) {
+    next_log_at_ = timer_.now() + unknown_token_log_interval;
+    node_.warn("the gateway rejected an unknown bearer token (logged at most once in 10 s)");
+  }
+  return error{code::unauthenticated,
+               "unknown bearer token; tokens are listed in the file given by gateway.tokens"};
+}
+
+kj::Promise<void> authenticator::fail_when_revoked(credentials presented, std::string principal) {
+  if (config_.tokens.empty() || presented.authorization.empty()) return kj::NEVER_DONE;
+  return timer_.afterDelay(recheck_interval)
+      .then(
+          [this, presented = std::move(presented), principal = std::move(principal)]() -> kj::Promise<void> {
+            if (const auto current = authenticate(presented); current && *current == principal)
+              return fail_when_revoked(presented, principal);
+            return KJ_EXCEPTION(DISCONNECTED, "the request's token was revoked");
+          });
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,63 @@
+// What a protocol needs in order to apply the gateway's limits to one connection.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <kj/async.h>
+#include <kj/timer.h>
+
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
+#include "gateway/connection_table.hpp"
+#include "gateway/memory_budget.hpp"
+#include "gateway/promise_adapter.hpp"
+
+namespace troupe::gateway {
+
+inline kj::Duration to_kj(duration span) { return to_micros(span) * kj::MICROSECONDS; }
+
+inline time_point time_of(const kj::Timer& timer) {
+  return time_point(duration((timer.now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS));
+}
+
+/// A handle that may outlive the connection. For the gateway's thread only.
+struct client_connection {
+  std::shared_ptr<connection_table> table;
+  std::shared_ptr<memory_budget> budget;
+  kj::Timer& timer;
+  connection_id id;
+  client_address address;
+
+  /// The connection counts as busy until the result is destroyed.
+  auto begin_request() const {
+    table->begin_request(id);
+    return kj::defer([table = table, &timer = timer, id = id] { table->end_request(id, time_of(timer)); });
+  }
+  std::shared_ptr<reservation> new_reservation() const {
+    return std::make_shared<reservation>(budget, address);
+  }
+};
+
+/// Waits until `bytes` are reserved in `memory`, which must outlive the promise. False after `timeout`.
+inline kj::Promise<bool> wait_for_memory(reservation& memory, std::size_t bytes, kj::Timer& timer,
+                                         duration timeout) {
+  return promised<bool>(
+             [&](auto fulfill) { memory.resize_when_available(bytes, [fulfill] { fulfill(true); }); })
+      .then([](const std::shared_ptr<bool>&) { return true; })
+      .exclusiveJoin(timer.afterDelay(to_kj(timeout)).then([&memory] {
+        memory.resize(0);
+        return false;
+      }));
+}
+
+/// The error for data that does not fit into the budget. `consequence` says what became of the call.
+inline error buffers_full(std::size_t bytes, const std::string& consequence) {
+  return {code::resource_exhausted,
+          "the gateway cannot buffer " + std::to_string(bytes) + " more bytes; " + consequence +
+              ". Make fewer large calls at once, or raise gateway.address_buffer_max and gateway.buffer_max"};
+}
+
+}  // namespace troupe::gateway

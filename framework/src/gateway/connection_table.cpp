@@ -1,0 +1,71 @@
+#include <algorithm>
+#include <tuple>
+
+#include "gateway/connection_table.hpp"
+
+namespace troupe::gateway {
+
+bool connection_table::connection::is_silent(time_point now) const {
+  return !was_used && now - last_used >= std::chrono::seconds(1);
+}
+
+connection_table::admission connection_table::add(const client& from, time_point now) {
+  const auto owner = counts_.try_emplace(from).first;
+  ++owner->second;
+  admission outcome;
+  if (connections_.size() >= capacity_) {
+    outcome.evicted = choose_victim(owner->second, now);
+    if (!outcome.evicted) {
+      release(owner);
+      return outcome;
+    }
+    remove(*outcome.evicted);
+  }
+  outcome.accepted = ++last_id_;
+  connections_.emplace(last_id_, connection{owner, now});
+  return outcome;
+}
+
+std::optional<connection_id> connection_table::choose_victim(std::size_t own_count, time_point now) const {
+  const auto rank = [now](const connection& candidate) {
+    const bool is_silent = candidate.is_silent(now);
+    return std::tuple(is_silent, is_silent ? 0 : candidate.owner->second, candidate.requests == 0,
+                      now - candidate.last_used);
+  };
+  const auto& [id, victim] =
+      *std::max_element(connections_.begin(), connections_.end(),
+                        [&](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
+  if (victim.requests > 0 && victim.owner->second <= own_count) return std::nullopt;
+  return id;
+}
+
+void connection_table::remove(connection_id id) {
+  if (const auto removed = connections_.extract(id)) release(removed.mapped().owner);
+}
+
+void connection_table::release(client_counts::iterator owner) {
+  if (--owner->second == 0) counts_.erase(owner);
+}
+
+void connection_table::begin_request(connection_id id) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return;
+  ++found->second.requests;
+  found->second.was_used = true;
+}
+
+void connection_table::end_request(connection_id id, time_point now) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return;
+  --found->second.requests;
+  found->second.last_used = now;
+}
+
+std::vector<connection_id> connection_table::silent(time_point now) const {
+  std::vector<connection_id> ids;
+  for (const auto& [id, candidate] : connections_)
+    if (candidate.is_silent(now)) ids.push_back(id);
+  return ids;
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,58 @@
+#include "gateway/client_connection.hpp"
+#include "gateway/stream_memory.hpp"
+#include <troupe/detail/wire/message.hpp>
+
+namespace troupe::gateway {
+
+router::item_admission stream_memory::admission() {
+  return [weak = weak_from_this()](std::size_t bytes) -> result<void> {
+    if (const auto self = weak.lock(); self && self->add_item(bytes)) return {};
+    return buffers_full(bytes, "the stream was cancelled");
+  };
+}
+
+router::partial_admission stream_memory::partial_admission() {
+  return [weak = weak_from_this()](std::size_t bytes) -> result<void> {
+    if (const auto self = weak.lock(); self && self->set_partial(bytes)) return {};
+    return buffers_full(bytes, "the stream was cancelled");
+  };
+}
+
+bool stream_memory::set_partial(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  return update({usage_.queued, usage_.retained, usage_.output, bytes}, false);
+}
+
+void stream_memory::add_head(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  update({usage_.queued, usage_.retained, bytes, 0}, true);
+}
+
+bool stream_memory::add_item(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  return update({usage_.queued + bytes + sizeof(wire::message), is_resumable_ ? bytes : 0, usage_.output, 0},
+                bytes <= memory_budget::small_bytes);
+}
+
+void stream_memory::release_item(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  update({usage_.queued - bytes - sizeof(wire::message), usage_.retained, usage_.output, usage_.partial},
+         true);
+}
+
+bool stream_memory::try_resize_output(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  return update({usage_.queued, usage_.retained, bytes, usage_.partial},
+                bytes <= usage_.output + memory_budget::small_bytes);
+}
+
+bool stream_memory::update(const usage& next, bool is_small) {
+  if (is_small)
+    memory_->resize(next.total());
+  else if (!memory_->try_resize(next.total()))
+    return false;
+  usage_ = next;
+  return true;
+}
+
+}  // namespace troupe::gateway

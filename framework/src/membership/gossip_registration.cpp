@@ -1,0 +1,39 @@
+// The part of gossip_actor that publishes this node's services.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/clock.hpp"
+#include "membership/gossip_actor.hpp"
+
+namespace troupe::membership {
+
+namespace {
+
+void mark_stuck(std::vector<membership::service_entry>& services, const std::string& name, bool stuck) {
+  for (auto& entry : services)
+    if (entry.name == name) entry.stuck = stuck;
+}
+
+}  // namespace
+
+void gossip_actor::publish(std::vector<membership::service_entry> services) {
+  post([this, services = std::move(services)]() mutable {
+    if (options_.role != role::member) return;
+    if (const auto& published = core_.self().document)
+      for (const auto& before : published->services)
+        if (before.stuck) mark_stuck(services, before.name, true);
+    core_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
+  });
+}
+
+void gossip_actor::set_stuck(std::string service, bool stuck) {
+  post([this, service = std::move(service), stuck] {
+    if (!core_.self().document) return;
+    auto services = core_.self().document->services;
+    mark_stuck(services, service, stuck);
+    core_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
+  });
+}
+
+}  // namespace troupe::membership

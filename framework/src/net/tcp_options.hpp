@@ -1,0 +1,25 @@
+// Options of a connected TCP socket. Each function returns false and sets errno if the kernel refuses.
+#pragma once
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <troupe/base/time.hpp>
+
+namespace troupe::net {
+
+/// Disables Nagle's algorithm.
+inline bool set_no_delay(int socket) {
+  const int enabled = 1;
+  return ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &enabled, sizeof enabled) == 0;
+}
+
+/// The kernel aborts the connection if the peer accepts none of the pending output for `timeout`, which is
+/// between 1 ms and 24 days. See TCP_USER_TIMEOUT in tcp(7).
+inline bool set_write_timeout(int socket, duration timeout) {
+  const auto millis = static_cast<int>(to_micros(timeout) / 1000);
+  return ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis) == 0;
+}
+
+}  // namespace troupe::net

@@ -1,0 +1,136 @@
+#include <algorithm>
+#include <array>
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include "base/same_cluster.hpp"
+#include "net/tls_server.hpp"
+
+namespace troupe::net {
+
+namespace {
+
+std::string fingerprint_of(const X509& certificate) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  TROUPE_INVARIANT(X509_digest(&certificate, EVP_sha256(), digest.data(), &size) == 1);
+  return {digest.begin(), digest.begin() + size};
+}
+
+}  // namespace
+
+result<tls_server_config> tls_server_config::read(const security::certificate_files& files,
+                                                  std::string cluster) {
+  const auto own = security::read_key_pair(files);
+  if (!own) return own.error();
+  tls_server_config config;
+  config.cluster_ = std::move(cluster);
+  config.context_.reset(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  auto* const context = config.context_.get();
+  // The list applies to TLS 1.2, and leaves only forward secrecy with authenticated encryption, as in
+  // TLS 1.3.
+  TROUPE_INVARIANT(context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
+                   SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  if (const auto loaded = present_certificate(*context, *own); !loaded)
+    return error{loaded.error().code, "the certificate " + files.certificate + ": " + loaded.error().text};
+  if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(context))) <= 0)
+    return error{code::invalid_argument, "the certificate " + files.certificate + " has expired; renew it"};
+  if (files.authority.empty()) return config;
+
+  const auto authorities = security::read_authorities(files.authority);
+  if (!authorities) return authorities.error();
+  require_peer_certificate(*context, *authorities);
+  for (const auto& authority : *authorities) config.trust_anchors_.insert(fingerprint_of(*authority));
+  // A resumed session would skip the verification of the client's chain.
+  SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(context, 0);
+  return config;
+}
+
+tls_server_session::tls_server_session(const tls_server_config& config)
+    : session_(SSL_new(config.context_.get()), SSL_free), cluster_(config.cluster_) {
+  auto* const input = BIO_new(BIO_s_mem());
+  auto* const output = BIO_new(BIO_s_mem());
+  TROUPE_INVARIANT(session_ != nullptr && input != nullptr && output != nullptr);
+  SSL_set_bio(session_.get(), input, output);
+  SSL_set_accept_state(session_.get());
+}
+
+void tls_server_session::receive(std::span<const std::byte> encrypted) {
+  const auto size = static_cast<int>(encrypted.size());
+  TROUPE_INVARIANT(BIO_write(SSL_get_rbio(session_.get()), encrypted.data(), size) == size);
+}
+
+void tls_server_session::collect_output() {
+  auto* const output = SSL_get_wbio(session_.get());
+  const auto size = BIO_ctrl_pending(output);
+  if (size == 0) return;
+  output_.resize(output_.size() + size);
+  BIO_read(output, &output_[output_.size() - size], static_cast<int>(size));
+}
+
+result<bool> tls_server_session::handshake() {
+  ERR_clear_error();
+  const auto outcome = SSL_get_error(session_.get(), SSL_do_handshake(session_.get()));
+  collect_output();
+  if (outcome == SSL_ERROR_WANT_READ) return false;
+  if (outcome != SSL_ERROR_NONE) return handshake_failure();
+  if (SSL_get_verify_mode(session_.get()) == SSL_VERIFY_NONE) return true;
+  auto peer = identify_peer(*session_);
+  if (!peer) return peer.error();
+  if (const auto same = check_same_cluster(peer->identity, cluster_); !same)
+    return error{code::unauthenticated, same.error().text};
+  peer_ = std::move(*peer);
+  return true;
+}
+
+std::string tls_server_session::trust_anchor() const {
+  const auto* const chain = SSL_get0_verified_chain(session_.get());
+  return fingerprint_of(*sk_X509_value(chain, sk_X509_num(chain) - 1));
+}
+
+error tls_server_session::handshake_failure() const {
+  ERR_clear_error();
+  const auto verdict = SSL_get_verify_result(session_.get());
+  if (verdict == X509_V_OK) return {code::unavailable, "the TLS handshake failed"};
+  return {code::unauthenticated, security::meaning_of(verdict)};
+}
+
+io_result tls_server_session::read(std::span<std::byte> plain) {
+  ERR_clear_error();
+  std::size_t size = 0;
+  const auto outcome =
+      SSL_get_error(session_.get(), SSL_read_ex(session_.get(), plain.data(), plain.size(), &size));
+  collect_output();
+  if (outcome == SSL_ERROR_NONE) return {io_result::status::ok, size};
+  if (outcome == SSL_ERROR_WANT_READ) return {io_result::status::want_read};
+  ERR_clear_error();
+  return {outcome == SSL_ERROR_ZERO_RETURN ? io_result::status::closed : io_result::status::failed};
+}
+
+bool tls_server_session::write(std::span<const std::byte> plain) {
+  // One record at a time, because OpenSSL's memory buffer never shrinks.
+  while (!plain.empty()) {
+    const auto size = std::min<std::size_t>(plain.size(), SSL3_RT_MAX_PLAIN_LENGTH);
+    if (SSL_write(session_.get(), plain.data(), static_cast<int>(size)) <= 0) {
+      ERR_clear_error();
+      return false;
+    }
+    collect_output();
+    plain = plain.subspan(size);
+  }
+  return true;
+}
+
+void tls_server_session::close() {
+  SSL_shutdown(session_.get());
+  ERR_clear_error();
+  collect_output();
+}
+
+}  // namespace troupe::net

@@ -1,0 +1,121 @@
+#include <utility>
+#include <vector>
+
+#include "base/did_you_mean.hpp"
+#include <troupe/node/node.hpp>
+#include "node/node_authorization.hpp"
+
+namespace troupe {
+
+namespace {
+
+/// Bounds the memory and the log lines that a member can cause by changing its name.
+constexpr std::size_t reported_members_max = 1000;
+
+std::shared_ptr<const security::authorization_policy> parse_policy(const trust_options& trust,
+                                                                    bool has_certificate) {
+  if (!has_certificate && !(trust.impersonate.empty() && trust.served_by.empty()))
+    throw start_error(
+        {code::failed_precondition,
+         "the options impersonate and served_by require certificates, because the cluster key does "
+         "not prove a node's name; set the option certificate"});
+  auto policy =
+      security::authorization_policy::parse({trust.allow, trust.roles, trust.impersonate, trust.served_by});
+  if (!policy) throw start_error(policy.error());
+  return std::make_shared<const security::authorization_policy>(std::move(*policy));
+}
+
+/// The candidate that `subject` probably means: a similar one, or one that adds a namespace. Empty if there
+/// is none.
+std::string_view intended_subject(const std::string& subject, const std::vector<std::string>& candidates) {
+  for (const auto& candidate : candidates)
+    if (candidate.ends_with("." + subject)) return candidate;
+  return nearest_name(subject, {candidates.begin(), candidates.end()});
+}
+
+}  // namespace
+
+node_authorization::node_authorization(const trust_options& trust, std::optional<principal> certified,
+                                       std::shared_ptr<spdlog::logger> log)
+    : policy_(parse_policy(trust, certified.has_value())),
+      certified_(std::move(certified)),
+      admits_uncertified_peers_(!certified_ || trust.tls != net::tls_mode::strict),
+      log_(std::move(log)) {}
+
+result<security::authorizer> node_authorization::authorizer_for(
+    const std::string& service, const interface_descriptor& interface) const {
+  if (certified_ && !policy_->may_serve(short_name(*certified_), service))
+    return error{code::permission_denied,
+                 short_name(*certified_) + " may not serve " + service +
+                     "; list it in the option served_by, or host the service elsewhere"};
+  std::vector<security::authorizer::method_declaration> methods;
+  std::set<std::string> undefined_roles;
+  bool has_rules = false;
+  for (const auto& method : interface.methods) {
+    methods.push_back({method.interface_id, method.ordinal, method.name, method.allow,
+                       method.traits.criticality_or_normal()});
+    // Every node has the annotations of troupe.Admin. Only rules that a user wrote deserve a warning.
+    const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;
+    has_rules |= policy_->policy_for(service + "." + std::string(method.name), annotations).is_restricted();
+    for (auto& role : policy_->undefined_roles(annotations)) undefined_roles.insert(std::move(role));
+  }
+  if (has_rules && admits_uncertified_peers_)
+    log_->warn(
+        "the authorization rules of {} do not apply to nodes and clients that connect without a certificate; "
+        "they "
+        "do apply to a gateway's callers. To enforce them for all callers, give every node a certificate",
+        service);
+  for (const auto& role : undefined_roles)
+    log_->warn("$Troupe.allow in {} uses role '{}', which has no members; define it in the option roles",
+               service, role);
+  return security::authorizer(policy_, service, methods);
+}
+
+void node_authorization::warn_about_misspelled_rules(
+    const std::map<std::string, const interface_descriptor*>& services) const {
+  std::vector<std::string> names, methods, subjects;
+  for (const auto& [service, interface] : services) {
+    names.push_back(service);
+    subjects.push_back(service + ".*");
+    for (const auto& method : interface->methods) methods.push_back(service + "." + std::string(method.name));
+  }
+  subjects.insert(subjects.end(), methods.begin(), methods.end());
+  // Many rules are meant for the services of other nodes, so an unused rule alone is no mistake.
+  for (const auto& unused : policy_->unused_subjects(methods))
+    if (const auto nearest = intended_subject(unused, subjects); !nearest.empty())
+      log_->warn("the allow rule for {} matches no method of this node; did you mean {}?", unused, nearest);
+  for (const auto& unused : policy_->unused_service_subjects(names))
+    if (const auto nearest = intended_subject(unused, names); !nearest.empty())
+      log_->warn("the served_by rule for {} matches no service of this node; did you mean {}?", unused,
+                 nearest);
+}
+
+access_explanation node_authorization::explain(std::string_view principal,
+                                                            const std::string& service,
+                                                            const method_descriptor& method) const {
+  if (!certified_ && principal.starts_with("node:"))
+    return {true, "rules do not apply to nodes in a cluster without certificates"};
+  const auto policy = policy_->policy_for(service + "." + std::string(method.name), method.allow);
+  access_explanation result{policy.allows(principal), policy.explain(principal)};
+  if (!result.allowed && admits_uncertified_peers_ && principal != principal_kind::anonymous)
+    result.reason += "; but this node does not apply rules to callers that connect without a certificate";
+  return result;
+}
+
+void node_authorization::filter_services(membership::member& member) {
+  if (!certified_) return;
+  // A connection proves the member's id. Its name comes from gossip, and counts only if it matches the id.
+  const bool name_is_genuine = member.self.node == node_id_of(certified_->cluster, member.name);
+  const auto node = name_is_genuine ? "node:" + member.name : std::string();
+  std::erase_if(member.document.services, [&](const membership::service_entry& service) {
+    if (policy_->may_serve(node, service.name)) return false;
+    if (reported_members_.size() < reported_members_max && reported_members_.insert(member.name).second)
+      log_->warn(
+          "node {} advertises {}, but the option served_by does not list it; it gets no calls for that "
+          "service",
+          member.name, service.name);
+    return true;
+  });
+}
+
+}  // namespace troupe

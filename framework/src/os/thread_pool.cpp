@@ -1,0 +1,86 @@
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "os/thread.hpp"
+#include "os/thread_pool.hpp"
+
+namespace troupe::os {
+
+struct thread_pool::state {
+  void run_jobs() {
+    std::unique_lock lock(mutex);
+    for (;;) {
+      has_work.wait(lock, [this] { return stopping || !queue.empty(); });
+      if (stopping) return;
+      auto job = std::move(queue.front());
+      queue.pop_front();
+      lock.unlock();
+      std::exchange(job, nullptr)();
+      lock.lock();
+      --unfinished;
+    }
+  }
+
+  options config;
+  std::mutex mutex;  // guards the following members
+  std::condition_variable has_work;
+  std::deque<std::function<void()>> queue;
+  std::vector<std::thread> threads;
+  std::size_t unfinished = 0;  // jobs, queued or running
+  bool thread_error_logged = false;
+  bool stopping = false;
+};
+
+thread_pool::thread_pool(options config) : state_(std::make_shared<state>()) {
+  state_->threads.reserve(config.threads_max);  // so that storing a running thread cannot throw
+  state_->config = std::move(config);
+}
+
+thread_pool::~thread_pool() {
+  std::deque<std::function<void()>> discarded;
+  {
+    const std::lock_guard lock(state_->mutex);
+    state_->stopping = true;
+    discarded.swap(state_->queue);
+  }
+  discarded.clear();
+  state_->has_work.notify_all();
+  for (auto& thread : state_->threads)
+    thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+}
+
+result<void> thread_pool::submit(std::function<void()> job) {
+  auto& pool = *state_;
+  {
+    const std::lock_guard lock(pool.mutex);
+    if (pool.unfinished >= pool.threads.size() && pool.threads.size() < pool.config.threads_max)
+      if (auto added = add_thread(); !added && pool.threads.empty()) return added;
+    if (pool.unfinished >= pool.threads.size() + pool.config.queue_max)
+      return error{code::resource_exhausted, "all " + std::to_string(pool.threads.size()) +
+                                                 " threads are busy and the queue is full with " +
+                                                 std::to_string(pool.config.queue_max) + " jobs"};
+    pool.queue.push_back(std::move(job));
+    ++pool.unfinished;
+  }
+  pool.has_work.notify_one();
+  return {};
+}
+
+result<void> thread_pool::add_thread() {
+  auto& pool = *state_;
+  try {
+    pool.threads.push_back(
+        start_thread("thread for blocking work", [shared = state_] { shared->run_jobs(); }));
+    pool.thread_error_logged = false;
+    return {};
+  } catch (const thread_error& failure) {
+    if (!std::exchange(pool.thread_error_logged, true) && pool.config.log_error)
+      pool.config.log_error(failure.what());
+    return error{code::resource_exhausted, failure.what()};
+  }
+}
+
+}  // namespace troupe::os

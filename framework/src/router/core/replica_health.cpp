@@ -1,0 +1,19 @@
+#include "router/core/replica_health.hpp"
+
+namespace troupe::router {
+
+void update_standings(const node_state& node, service_table& services) {
+  using balancing::health_flag;
+  for (const node_state::replica& replica : node.replicas) {
+    balancing::replica_set& replicas = services[replica.service].replicas;
+    replicas.set(replica.index, health_flag::unreachable, !node.takes_calls());
+    replicas.set(replica.index, health_flag::draining, node.status == node_status::draining);
+    replicas.set(replica.index, health_flag::silent, node.silent);
+    replicas.set(replica.index, health_flag::suspected, node.suspected);
+    replicas.set(replica.index, health_flag::degraded, node.degraded);
+    replicas.set(replica.index, health_flag::outside, replica.is_outside());
+    replicas.set(replica.index, health_flag::mute, node.probes == probes::ignored);
+  }
+}
+
+}  // namespace troupe::router

@@ -1,0 +1,83 @@
+// What the router keeps for one service: its replicas' statistics, how it chooses, what it may repeat.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <troupe/balancing/explanation.hpp>
+#include <troupe/balancing/policy.hpp>
+#include "balancing/replica_set.hpp"
+#include <troupe/base/hash.hpp>
+#include "router/retry/budget.hpp"
+#include "router/retry/throttle.hpp"
+#include <troupe/router/core/call.hpp>
+#include "router/core/hedge_gate.hpp"
+#include "router/core/method_table.hpp"
+#include <troupe/router/core/options.hpp>
+#include "router/core/owner_hints.hpp"
+#include "router/core/method_availability.hpp"
+#include <troupe/router/core/service_options.hpp>
+#include "router/core/service_metrics.hpp"
+
+namespace troupe::router {
+
+struct service_state {
+  /// `settings` must be valid.
+  service_state(std::string of, const options& settings, std::uint64_t salt, time_point now)
+      : name(std::move(of)),
+        balancing(settings.balancing_of(name)),
+        replicas(balancing, salt, now),
+        policy(balancing::make_policy(settings.policy_of(name))),
+        aperture(settings.aperture_of(name)),
+        repeating(settings.repeating_of(name)),
+        budget(repeating.repeats(), now),
+        hedges(repeating.hedges(), now),
+        throttles(throttle_count, retry::throttle(now)) {
+    if (settings.names_policy_of(name)) chosen = balancing::policy_source::options;
+  }
+
+  /// Each flow (original caller and method) is throttled separately. Otherwise the rejections that one greedy
+  /// flow causes would throttle all others. Flows with the same hash share a throttle.
+  static constexpr std::size_t throttle_count = 128;
+  retry::throttle& throttle_for(const call_spec& call) {
+    return throttles[mix(call.origin ^ mix(mix(call.method.interface_id) + call.method.ordinal)) %
+                     throttle_count];
+  }
+
+  std::string name;
+  balancing::options balancing;  // the replica set reads it: weights may be changed while it runs
+  balancing::replica_set replicas;
+  router::method_availability releases;
+  method_table methods;
+  std::unique_ptr<balancing::policy> policy;
+  std::uint32_t aperture;  // as options::aperture
+  bool windowed = false;   // there are more replicas than that
+  balancing::policy_source chosen = balancing::policy_source::nobody;
+  std::optional<owner_hints> owners;  // where it has virtual actors: they go before any policy
+  retry::options repeating;
+  retry::budget budget;
+  hedge_gate hedges;
+  std::vector<retry::throttle> throttles;
+  enum class use : bool { not_yet, called } used = use::not_yet;  // links are dialled at the first call
+  std::uint32_t offered_by = 0;                                   // nodes
+  time_point first_attempt = never;  // when this router first sent a call to the service
+  /// Nodes that offered it and have gone, the latest last. Few are kept.
+  struct gone {
+    std::string node;
+    time_point at;
+  };
+  std::vector<gone> lost;
+  void note_lost(const std::string& node, time_point now) {
+    constexpr std::size_t kept = 3;
+    std::erase_if(lost, [&](const gone& each) { return each.node == node; });
+    if (lost.size() == kept) lost.erase(lost.begin());
+    lost.push_back({node, now});
+  }
+  service_metrics totals;
+  std::uint32_t calls = 0;   // under way
+  std::uint32_t parked = 0;  // of them
+};
+
+}  // namespace troupe::router

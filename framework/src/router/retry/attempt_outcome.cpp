@@ -1,0 +1,21 @@
+#include <troupe/router/retry/attempt_outcome.hpp>
+
+namespace troupe::retry {
+
+std::string_view to_string(attempt_outcome value) {
+  switch (value) {
+    case attempt_outcome::never_sent:
+      return "never sent";
+    case attempt_outcome::bounced:
+      return "bounced, not executed";
+    case attempt_outcome::refused:
+      return "refused, not executed";
+    case attempt_outcome::lost:
+      return "lost after sending";
+    case attempt_outcome::answered:
+      return "answered";
+  }
+  return "?";
+}
+
+}  // namespace troupe::retry

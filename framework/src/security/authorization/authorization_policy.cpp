@@ -1,0 +1,276 @@
+#include <algorithm>
+#include <utility>
+
+#include "security/authorization/authorization_policy.hpp"
+#include "base/glob.hpp"
+#include "base/name_validation.hpp"
+#include <troupe/base/principal.hpp>
+
+namespace troupe::security {
+
+namespace {
+
+constexpr std::string_view role_prefix = "role:";
+
+/// The non-empty parts of `text`.
+std::vector<std::string> split(std::string_view text, std::string_view separator) {
+  std::vector<std::string> parts;
+  while (!text.empty()) {
+    const auto part = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(part.size() + separator.size(), text.size()));
+    if (!part.empty()) parts.emplace_back(part);
+  }
+  return parts;
+}
+
+std::string trim(std::string_view text) {
+  const auto first = text.find_first_not_of(' ');
+  if (first == std::string_view::npos) return "";
+  return std::string(text.substr(first, text.find_last_not_of(' ') + 1 - first));
+}
+
+/// Empty if `pattern` is not "role:NAME".
+std::string_view role_name(std::string_view pattern) {
+  return pattern.starts_with(role_prefix) ? pattern.substr(role_prefix.size()) : std::string_view();
+}
+
+bool is_name_pattern(std::string_view text) {
+  return !text.empty() && std::all_of(text.begin(), text.end(),
+                                      [](char each) { return each == '*' || is_name_character(each); });
+}
+
+bool is_principal_pattern(std::string_view text) {
+  if (text == principal_kind::anonymous) return true;
+  const auto colon = text.find(':');
+  if (colon == std::string_view::npos || !is_name_pattern(text.substr(colon + 1))) return false;
+  const auto kind = text.substr(0, colon);
+  return kind == principal_kind::node || kind == principal_kind::client || kind == principal_kind::person ||
+         text.starts_with(role_prefix);
+}
+
+bool is_node_pattern(std::string_view text) {
+  return text.starts_with("node:") && is_principal_pattern(text);
+}
+
+/// Cap'n Proto's method names begin with a lower-case letter, and its interface names do not.
+bool is_method_pattern(std::string_view text) {
+  const auto last = text.substr(text.rfind('.') + 1);
+  return is_name_pattern(text) &&
+         (last.find('*') != std::string_view::npos ||
+          (last.size() < text.size() && !last.empty() && last[0] >= 'a' && last[0] <= 'z'));
+}
+
+/// `method` is "SERVICE.METHOD".
+bool subject_matches(std::string_view subject, std::string_view method) {
+  const bool is_admin = method.substr(0, method.rfind('.')) == admin_service_name;
+  return matches(subject, method) && (!is_admin || subject.starts_with("troupe."));
+}
+
+/// "shop.Cart.*", the form of an allow rule, also matches the service itself. Otherwise it would silently
+/// match nothing.
+bool matches_service(std::string_view subject, std::string_view service) {
+  return matches(subject, service) ||
+         (subject.ends_with(".*") && matches(subject.substr(0, subject.size() - 2), service));
+}
+
+result<std::vector<std::string>> parse_principals(std::string_view text) {
+  auto patterns = split(text, " ");
+  if (patterns.empty()) return error{code::invalid_argument, "the list of principals is empty"};
+  for (const auto& pattern : patterns)
+    if (!is_principal_pattern(pattern))
+      return error{code::invalid_argument,
+                   "'" + pattern +
+                       "' is not a principal; write node:NAME, client:NAME, operator:NAME, "
+                       "role:NAME or anonymous, where * matches any characters"};
+  return patterns;
+}
+
+struct rule_syntax {
+  std::string text;  // without the comment
+  std::string subject;
+  std::vector<std::string> patterns;
+  std::string comment;
+};
+
+error invalid_rule(std::string_view option, std::string_view text, const std::string& problem) {
+  return {code::invalid_argument,
+          "invalid " + std::string(option) + " rule '" + std::string(text) + "': " + problem};
+}
+
+result<rule_syntax> parse_syntax(std::string_view option, std::string_view line) {
+  constexpr std::string_view comment_mark = " # ";
+  const auto text = line.substr(0, line.find(comment_mark));
+  const auto colon = text.find(": ");
+  if (colon == std::string_view::npos || trim(text.substr(0, colon)).empty())
+    return invalid_rule(option, text, "write 'SUBJECT: PRINCIPAL ...', with a space after the colon");
+  auto patterns = parse_principals(text.substr(colon + 2));
+  if (!patterns) return invalid_rule(option, text, patterns.error().text);
+  return rule_syntax{trim(text), trim(text.substr(0, colon)), std::move(*patterns),
+                     trim(line.substr(std::min(text.size() + comment_mark.size(), line.size())))};
+}
+
+/// What is wrong with a rule of this option; empty if nothing is. `patterns` have their roles expanded.
+std::string problem_of_rule(std::string_view option, std::string_view subject,
+                            const std::vector<std::string>& patterns) {
+  const auto is_anonymous = [](const std::string& pattern) { return pattern == principal_kind::anonymous; };
+  if (option == "allow" && !is_method_pattern(subject))
+    return "it matches no method; begin it with SERVICE.* or SERVICE.METHOD";
+  if (option == "impersonate" &&
+      (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
+       std::any_of(patterns.begin(), patterns.end(), is_anonymous)))
+    return "write node:NAME, then the clients and operators that it may act for, as in "
+           "'node:gateway-*: client:*'";
+  if (option == "served_by" &&
+      (!is_name_pattern(subject) || !std::all_of(patterns.begin(), patterns.end(), is_node_pattern)))
+    return "write a service and the nodes that may serve it, as in 'shop.Payment: node:payment-*'";
+  return "";
+}
+
+}  // namespace
+
+bool principal_list::contains(std::string_view principal) const {
+  return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
+    return pattern == principal_kind::anonymous || matches(pattern, principal);
+  });
+}
+
+bool method_policy::allows(std::string_view principal) const {
+  const auto lists_it = [&](const principal_list& list) { return list.contains(principal); };
+  return match_ == match::any_list ? std::any_of(lists_.begin(), lists_.end(), lists_it)
+                                   : std::all_of(lists_.begin(), lists_.end(), lists_it);
+}
+
+std::string method_policy::explain(std::string_view principal) const {
+  if (!is_restricted()) return "no rule restricts this method";
+  const bool allowed = allows(principal);
+  std::string sources;
+  for (const auto& list : lists_)
+    if (list.contains(principal) == allowed)
+      sources += (sources.empty() ? "" : allowed ? " and " : " or ") + list.source;
+  return (allowed ? "listed in " : "not listed in ") + sources;
+}
+
+result<authorization_policy> authorization_policy::parse(const authorization_rules& rules) {
+  authorization_policy policy;
+  if (const auto added = policy.add_roles(rules.roles); !added) return added.error();
+  auto allow = policy.parse_rules("allow", rules.allow);
+  if (!allow) return allow.error();
+  auto impersonate = policy.parse_rules("impersonate", rules.impersonate);
+  if (!impersonate) return impersonate.error();
+  auto served_by = policy.parse_rules("served_by", rules.served_by);
+  if (!served_by) return served_by.error();
+  policy.allow_ = std::move(*allow);
+  policy.impersonate_ = std::move(*impersonate);
+  policy.served_by_ = std::move(*served_by);
+  return policy;
+}
+
+result<void> authorization_policy::add_roles(const std::vector<std::string>& texts) {
+  for (const auto& text : texts) {
+    const auto role = parse_syntax("roles", text);
+    if (!role) return role.error();
+    for (const auto& pattern : role->patterns) {
+      if (!role_name(pattern).empty())
+        return invalid_rule("roles", role->text, "a role cannot contain another role; list its members");
+      roles_[role->subject].push_back(pattern);
+    }
+  }
+  return {};
+}
+
+result<std::vector<authorization_policy::rule>> authorization_policy::parse_rules(
+    std::string_view option, const std::vector<std::string>& texts) const {
+  std::vector<rule> rules;
+  for (const auto& text : texts) {
+    const auto syntax = parse_syntax(option, text);
+    if (!syntax) return syntax.error();
+    for (const auto& pattern : syntax->patterns)
+      if (const auto role = role_name(pattern); !role.empty() && !roles_.contains(role))
+        return invalid_rule(option, syntax->text,
+                            "role '" + std::string(role) + "' is not defined; define it in the option roles");
+    auto patterns = expand_roles(syntax->patterns);
+    if (const auto problem = problem_of_rule(option, syntax->subject, patterns); !problem.empty())
+      return invalid_rule(option, syntax->text, problem);
+    auto source = "the " + std::string(option) + " rule '" + syntax->text + "'";
+    if (!syntax->comment.empty()) source += " (" + syntax->comment + ")";
+    rules.push_back({syntax->subject, {std::move(patterns), std::move(source)}});
+  }
+  return rules;
+}
+
+std::vector<std::string> authorization_policy::expand_roles(const std::vector<std::string>& patterns) const {
+  std::vector<std::string> expanded;
+  for (const auto& pattern : patterns) {
+    if (role_name(pattern).empty())
+      expanded.push_back(pattern);
+    else if (const auto role = roles_.find(role_name(pattern)); role != roles_.end())
+      expanded.insert(expanded.end(), role->second.begin(), role->second.end());
+  }
+  return expanded;
+}
+
+result<void> authorization_policy::check_annotation(std::string_view annotation) {
+  const auto patterns = parse_principals(annotation);
+  return patterns ? result<void>() : patterns.error();
+}
+
+method_policy authorization_policy::policy_for(std::string_view method, std::string_view annotations) const {
+  method_policy policy;
+  for (const auto& each : allow_)
+    if (subject_matches(each.subject, method)) policy.lists_.push_back(each.principals);
+  if (policy.is_restricted()) return policy;
+  policy.match_ = method_policy::match::every_list;
+  for (const auto& annotation : split(annotations, annotation_separator)) {
+    const auto patterns = parse_principals(annotation);
+    policy.lists_.push_back({patterns ? expand_roles(*patterns) : std::vector<std::string>(),
+                             "the annotation $Troupe.allow(\"" + annotation + "\")"});
+  }
+  return policy;
+}
+
+bool authorization_policy::may_impersonate(std::string_view node, std::string_view principal) const {
+  return std::any_of(impersonate_.begin(), impersonate_.end(), [&](const rule& each) {
+    return matches(each.subject, node) && each.principals.contains(principal);
+  });
+}
+
+bool authorization_policy::may_serve(std::string_view node, std::string_view service) const {
+  if (service == admin_service_name) return true;
+  bool is_restricted = false;
+  for (const auto& each : served_by_) {
+    if (!matches_service(each.subject, service)) continue;
+    if (each.principals.contains(node)) return true;
+    is_restricted = true;
+  }
+  return !is_restricted;
+}
+
+std::vector<std::string> authorization_policy::unused_subjects(
+    const std::vector<std::string>& methods) const {
+  std::vector<std::string> unused;
+  for (const auto& each : allow_)
+    if (std::none_of(methods.begin(), methods.end(),
+                     [&](const std::string& method) { return subject_matches(each.subject, method); }))
+      unused.push_back(each.subject);
+  return unused;
+}
+
+std::vector<std::string> authorization_policy::unused_service_subjects(
+    const std::vector<std::string>& services) const {
+  std::vector<std::string> unused;
+  for (const auto& each : served_by_)
+    if (std::none_of(services.begin(), services.end(),
+                     [&](const std::string& service) { return matches_service(each.subject, service); }))
+      unused.push_back(each.subject);
+  return unused;
+}
+
+std::vector<std::string> authorization_policy::undefined_roles(std::string_view annotations) const {
+  std::vector<std::string> undefined;
+  for (const auto& pattern : split(annotations, " "))
+    if (const auto role = role_name(pattern); !role.empty() && !roles_.contains(role))
+      undefined.emplace_back(role);
+  return undefined;
+}
+
+}  // namespace troupe::security

@@ -1,0 +1,55 @@
+#include <algorithm>
+#include <utility>
+
+#include "server/peer_budget.hpp"
+
+namespace troupe::server {
+
+peer_budget::peer_budget(std::size_t bytes_max, std::size_t message_max, std::shared_ptr<node_backlog> node)
+    : bytes_max_(bytes_max),
+      message_max_(message_max),
+      // A link interleaves up to two partly received messages' worth of chunks: calls and stream items.
+      total_max_(std::max(bytes_max, partial_bytes_max() + 2 * message_max)),
+      node_(std::move(node)) {}
+
+bool peer_budget::admits(std::size_t bytes) const {
+  const auto held = used(memory_use::requests);
+  return held == 0 || held + bytes <= bytes_max_ / 2;
+}
+
+bool peer_budget::may_keep_response(std::size_t bytes) const {
+  return used(memory_use::responses) <= backlog_under_pressure ||
+         total() + bytes <= total_max_ + message_max_;
+}
+
+std::size_t peer_budget::total() const {
+  return used(memory_use::requests) + used(memory_use::responses) + used(memory_use::buffers);
+}
+
+bool peer_budget::is_under_pressure() const {
+  return total() > total_max_ / 2 || node_->bytes.load(std::memory_order_relaxed) > node_->bytes_max;
+}
+
+void peer_budget::add(memory_use use, std::size_t bytes) {
+  used_[static_cast<std::size_t>(use)].bytes.fetch_add(bytes, std::memory_order_relaxed);
+  if (use == memory_use::responses) node_->bytes.fetch_add(bytes, std::memory_order_relaxed);
+}
+
+memory_charge& memory_charge::operator=(memory_charge&& other) noexcept {
+  if (this == &other) return *this;
+  set(0);
+  budget_ = std::move(other.budget_);
+  bytes_ = std::exchange(other.bytes_, 0);
+  use_ = other.use_;
+  return *this;
+}
+
+void memory_charge::add(std::size_t bytes) { budget_->add(use_, bytes); }
+
+memory_charge memory_charge::split() {
+  memory_charge part(budget_, use_);
+  part.bytes_ = std::exchange(bytes_, 0);
+  return part;
+}
+
+}  // namespace troupe::server

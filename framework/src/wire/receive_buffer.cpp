@@ -1,0 +1,35 @@
+#include <atomic>
+
+#include <sys/mman.h>
+
+#include "wire/chunks.hpp"
+#include "wire/receive_buffer.hpp"
+
+namespace troupe::wire {
+
+namespace {
+
+constexpr std::size_t heap_bytes_max = 64u << 20;
+/// Large buffers that came from malloc and are in use. It is global because the heap is.
+std::atomic<std::size_t> heap_bytes{0};
+
+}  // namespace
+
+std::shared_ptr<capnp::word[]> allocate_receive_buffer(std::size_t words) {
+  const auto bytes = words * sizeof(capnp::word);
+  if (bytes <= whole_bytes_max) return std::make_shared_for_overwrite<capnp::word[]>(words);
+  if (heap_bytes.load(std::memory_order_relaxed) + bytes > heap_bytes_max) {
+    void* const mapped = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    // If the process has too many mappings, the heap may still have room.
+    if (mapped != MAP_FAILED)
+      return {static_cast<capnp::word*>(mapped), [bytes](capnp::word* buffer) { ::munmap(buffer, bytes); }};
+  }
+  auto* const allocated = static_cast<capnp::word*>(::operator new(bytes));
+  heap_bytes.fetch_add(bytes, std::memory_order_relaxed);
+  return {allocated, [bytes](capnp::word* buffer) {
+            ::operator delete(buffer);
+            heap_bytes.fetch_sub(bytes, std::memory_order_relaxed);
+          }};
+}
+
+}  // namespace troupe::wire

@@ -1,0 +1,194 @@
+#include <array>
+#include <cstring>
+#include <vector>
+
+#include <capnp/serialize.h>
+#include <kj/debug.h>
+
+#include <troupe/detail/wire/validation.hpp>
+
+namespace troupe::wire {
+
+namespace {
+
+using segment_words = std::span<const capnp::word>;
+
+/// The fields of a pointer word.
+class pointer_word {
+ public:
+  enum class type : std::uint8_t { structure, list, far, capability };
+
+  explicit pointer_word(const capnp::word& word) { std::memcpy(&bits_, &word, sizeof bits_); }
+
+  bool is_null() const { return bits_ == 0; }
+  type kind() const { return static_cast<type>(bits_ & 3); }
+  /// In words, from the end of the pointer to the object.
+  std::int64_t offset() const { return static_cast<std::int32_t>(bits_) >> 2; }
+
+  std::uint64_t data_words() const { return (bits_ >> 32) & 0xffff; }
+  std::uint64_t pointer_count() const { return bits_ >> 48; }
+
+  capnp::ElementSize element_size() const { return static_cast<capnp::ElementSize>((bits_ >> 32) & 7); }
+  /// In elements; for a list of structs, in words without the tag.
+  std::uint64_t list_length() const { return bits_ >> 35; }
+  /// The number of elements, if this is the tag of a list of structs.
+  std::uint64_t tag_length() const { return static_cast<std::uint32_t>(bits_) >> 2; }
+
+  bool is_double_far() const { return (bits_ & 4) != 0; }
+  std::uint64_t far_index() const { return static_cast<std::uint32_t>(bits_) >> 3; }
+  std::uint64_t far_segment() const { return bits_ >> 32; }
+
+ private:
+  std::uint64_t bits_ = 0;
+};
+
+/// Subtracts each object that it finds from the size of the message. The member functions return false once
+/// there is a defect.
+class pointer_walk {
+ public:
+  explicit pointer_walk(std::span<const segment_words> segments) : segments_(segments) {
+    for (const auto segment : segments) words_left_ += segment.size();
+    empty_left_ = free_empty_elements + words_left_ * sizeof(capnp::word);
+  }
+
+  message_defect run(int nesting_max) {
+    if (segments_.empty() || segments_[0].empty()) return message_defect::invalid_pointer;
+    visit_pointers(segments_[0], 0, 1, nesting_max);
+    return defect_;
+  }
+
+ private:
+  using type = pointer_word::type;
+
+  bool reject(message_defect defect) {
+    defect_ = defect;
+    return false;
+  }
+
+  /// A negative index has wrapped around, and is out of bounds as well.
+  bool claim(segment_words segment, std::uint64_t index, std::uint64_t words) {
+    if (index > segment.size() || words > segment.size() - index)
+      return reject(message_defect::invalid_pointer);
+    if (words > words_left_) return reject(message_defect::aliased);
+    words_left_ -= words;
+    return true;
+  }
+
+  bool claim_empty(std::uint64_t elements) {
+    if (elements > empty_left_) return reject(message_defect::empty_elements);
+    empty_left_ -= elements;
+    return true;
+  }
+
+  /// At depth 0 a reader can still read text and data, but no struct or list. Nothing deeper is reachable.
+  bool visit_pointers(segment_words segment, std::uint64_t first, std::uint64_t count, int depth) {
+    if (depth < 0) return true;
+    for (auto index = first; index < first + count; ++index) {
+      const pointer_word pointer(segment[index]);
+      if (pointer.is_null() || pointer.kind() == type::capability) continue;
+      const bool valid = pointer.kind() == type::far
+                             ? visit_far(pointer, depth)
+                             : visit_object(pointer, segment, index + 1 + static_cast<std::size_t>(pointer.offset()), depth);
+      if (!valid) return false;
+    }
+    return true;
+  }
+
+  bool visit_far(pointer_word pointer, int depth) {
+    if (pointer.far_segment() >= segments_.size()) return reject(message_defect::invalid_pointer);
+    const auto segment = segments_[pointer.far_segment()];
+    const auto index = pointer.far_index();
+    if (!claim(segment, index, pointer.is_double_far() ? 2 : 1)) return false;
+    const pointer_word pad(segment[index]);
+    if (!pointer.is_double_far()) return visit_object(pad, segment, index + 1 + static_cast<std::size_t>(pad.offset()), depth);
+    if (pad.kind() != type::far || pad.far_segment() >= segments_.size())
+      return reject(message_defect::invalid_pointer);
+    return visit_object(pointer_word(segment[index + 1]), segments_[pad.far_segment()], pad.far_index(),
+                        depth);
+  }
+
+  bool visit_object(pointer_word pointer, segment_words segment, std::uint64_t index, int depth) {
+    if (pointer.kind() == type::list) return visit_list(pointer, segment, index, depth);
+    if (pointer.kind() != type::structure) return reject(message_defect::invalid_pointer);
+    return claim(segment, index, pointer.data_words() + pointer.pointer_count()) &&
+           visit_pointers(segment, index + pointer.data_words(), pointer.pointer_count(), depth - 1);
+  }
+
+  bool visit_list(pointer_word pointer, segment_words segment, std::uint64_t index, int depth) {
+    static constexpr std::array<std::uint64_t, 6> element_bits = {0, 1, 8, 16, 32, 64};
+    const auto length = pointer.list_length();
+    switch (pointer.element_size()) {
+      case capnp::ElementSize::VOID:
+        return claim_empty(length);
+      case capnp::ElementSize::POINTER:
+        return claim(segment, index, length) && visit_pointers(segment, index, length, depth - 1);
+      case capnp::ElementSize::INLINE_COMPOSITE:
+        return claim(segment, index, length + 1) && visit_structs(segment, index, length, depth);
+      default:
+        return claim(segment, index,
+                     (length * element_bits[static_cast<std::size_t>(pointer.element_size())] + 63) / 64);
+    }
+  }
+
+  bool visit_structs(segment_words segment, std::uint64_t tag_index, std::uint64_t words, int depth) {
+    const pointer_word tag(segment[tag_index]);
+    const auto stride = tag.data_words() + tag.pointer_count();
+    if (tag.kind() != type::structure || stride * tag.tag_length() > words)
+      return reject(message_defect::invalid_pointer);
+    if (stride == 0) return claim_empty(tag.tag_length());
+    if (tag.pointer_count() == 0) return true;
+    const auto first = tag_index + 1 + tag.data_words();
+    for (std::uint64_t i = 0; i < tag.tag_length(); ++i)
+      if (!visit_pointers(segment, first + i * stride, tag.pointer_count(), depth - 1)) return false;
+    return true;
+  }
+
+  std::span<const segment_words> segments_;
+  std::uint64_t words_left_ = 0;
+  std::uint64_t empty_left_ = 0;
+  message_defect defect_ = message_defect::none;
+};
+
+}  // namespace
+
+std::string_view describe(message_defect defect) {
+  switch (defect) {
+    case message_defect::none:
+      return "the message is valid";
+    case message_defect::invalid_pointer:
+      return "the message contains a pointer that is malformed or out of bounds";
+    case message_defect::aliased:
+      return "the message expands to more than its size on the wire; give each pointer its own copy of an "
+             "object";
+    case message_defect::empty_elements:
+      return "the message has far more zero-sized list elements than bytes; send a count instead of such a "
+             "list";
+  }
+  return "the message is invalid";
+}
+
+message_defect validate(capnp::MessageReader& message, int nesting_max) {
+  std::vector<segment_words> segments;
+  while (segments.size() < segments_max) {
+    const auto next = message.getSegment(static_cast<capnp::uint>(segments.size()));
+    if (next.begin() == nullptr) break;
+    segments.emplace_back(next.begin(), next.size());
+  }
+  return pointer_walk(segments).run(nesting_max);
+}
+
+message_defect validate(std::span<const capnp::word> framed, int nesting_max) {
+  if (framed.empty()) return message_defect::invalid_pointer;
+  std::array<std::uint32_t, 2> table{};  // the number of segments minus one, and the size of the first
+  std::memcpy(table.data(), framed.data(), sizeof table);
+  if (table[0] == 0 && table[1] < framed.size()) {
+    const auto only = framed.subspan(1, table[1]);
+    return pointer_walk({&only, 1}).run(nesting_max);
+  }
+  const auto segments = std::size_t{table[0]} + 1;
+  KJ_REQUIRE(segments <= segments_max, "it has too many segments", segments, segments_max);
+  capnp::FlatArrayMessageReader message(kj::arrayPtr(framed.data(), framed.size()));
+  return validate(message, nesting_max);
+}
+
+}  // namespace troupe::wire

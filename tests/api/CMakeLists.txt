@@ -1,0 +1,21 @@
+troupe_add_test(api
+  SOURCES
+    admission_test.cpp
+    chain_test.cpp
+    offload_test.cpp
+    handlers_test.cpp
+    interceptor_test.cpp
+    interface_test.cpp
+    link_replacement_test.cpp
+    misuse_test.cpp
+    await_state_test.cpp
+    stream_test.cpp
+    task_test.cpp
+    upload_test.cpp
+    when_all_test.cpp
+  LINKS troupe_static_troupe
+  SECONDS 120)
+include(annotation_combinations.cmake)
+write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
+troupe_add_idl(troupe_test_api feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp
+  "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

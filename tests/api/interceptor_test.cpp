@@ -1,0 +1,155 @@
+// What sees every call and every request of a node.
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/interceptor.hpp>
+#include "server/incoming_request.hpp"
+
+#include "lab.hpp"
+
+using namespace troupe;
+
+namespace {
+
+class tenancy final : public interceptor {
+ public:
+  result<void> before_call(intercepted_call& call) override {
+    if (call.method() == "walk") return error{code::permission_denied, "nobody walks here"};
+    call.add("tenant", "acme");
+    return {};
+  }
+  void after_call(const intercepted_call& call, const call_error* problem, duration took) override {
+    if (call.service() == "lab.Bench") ++(problem != nullptr ? failed : answered);
+    CHECK(took >= 0s);
+  }
+  void before_request(context& ctx, std::string_view method) override {
+    if (method == "charge")
+      ctx.fail(code::unauthenticated, "tenant " + std::string(ctx.metadata("tenant")) + " has not paid");
+    if (method == "about") {
+      capnp::MallocMessageBuilder kept;
+      auto answer = kept.initRoot<lab::Bench::AboutResults>();
+      answer.initFacts().setMetadata("from the cache");
+      ctx.answer<lab::Bench::AboutResults>(answer);
+    }
+  }
+  void after_request(context&, std::string_view method, duration) override {
+    if (method == "echo" || method == "charge") ++served;
+  }
+
+  std::atomic<int> answered{0}, failed{0}, served{0};
+};
+
+}  // namespace
+
+TEST_CASE("an interceptor adds, refuses and counts, on both sides") {
+  const auto own = std::make_shared<tenancy>();
+  auto options = lab::options_of("server");
+  options.interceptors = {own};
+  node server(options);
+  lab::host_bench(server, std::make_shared<lab::notes>());
+  const auto bench = server.client<lab::Bench>();
+  CHECK(bench.echo("x").wait());
+  const auto unpaid = bench.charge(1).wait();
+  REQUIRE_FALSE(unpaid);
+  CHECK(unpaid.error().code == code::unauthenticated);
+  CHECK(unpaid.error().text == "tenant acme has not paid");
+  const auto cached = bench.about("").wait();
+  REQUIRE(cached);
+  CHECK(cached->getFacts().getMetadata() == "from the cache");
+  const auto refused = bench.walk([](auto) {}).wait();
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == code::permission_denied);
+  CHECK_FALSE(refused.error().may_have_executed);
+  CHECK(own->answered == 2);
+  CHECK(own->failed == 2);
+  CHECK(own->served == 2);
+}
+
+namespace {
+
+class clumsy final : public interceptor {
+ public:
+  void after_call(const intercepted_call& call, const call_error*, duration) override {
+    if (call.service() == "lab.Bench") throw std::runtime_error("out of ink");
+  }
+  void after_request(context&, std::string_view method, duration) override {
+    if (method == "about") throw std::runtime_error("out of paper");
+  }
+};
+
+class thrower final : public balancing::policy {
+ public:
+  std::string_view name() const override { return "thrower"; }
+  balancing::preference pick(const balancing::candidates&, const balancing::request&, random_source&) override {
+    throw std::runtime_error("out of dice");
+  }
+};
+
+}  // namespace
+
+TEST_CASE("what an interceptor or a policy of one's own throws ends one call at most") {
+  auto options = lab::options_of("server");
+  options.interceptors = {std::make_shared<clumsy>()};
+  const auto told = std::make_shared<lab::notes>();
+  node server(options);
+  lab::host_bench(server, told);
+  REQUIRE(server.use_policy<lab::Bench>(std::make_unique<thrower>()));
+  const auto bench = server.client<lab::Bench>();
+  CHECK(bench.echo("x").wait());
+  const auto failed = bench.about("").wait();
+  REQUIRE_FALSE(failed);
+  CHECK(failed.error().code == code::internal);
+  CHECK(bench.echo("x").wait());
+  CHECK(told->constructed == 1);
+  options.interceptors = {nullptr};
+  CHECK_THROWS_AS(node{options}, start_error);
+}
+
+TEST_CASE("a client may carry metadata with every call, and go on with a trace from outside") {
+  node server(lab::options_of("server"));
+  lab::host_bench(server, std::make_shared<lab::notes>());
+  const auto bench = with_metadata(server.client<lab::Bench>(), "key", "value");
+  const auto parent = *rpc::trace_context::parse("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
+  const auto reply = bench.about("key").traced(parent).wait();
+  REQUIRE(reply);
+  CHECK(reply->getFacts().getMetadata() == "value");
+  const auto closer = bench.about("key").with("key", "another").wait();
+  REQUIRE(closer);
+  CHECK(closer->getFacts().getMetadata() == "another");
+  CHECK(std::string(reply->getFacts().getTrace().cStr()).find("0af7651916cd43dd8448eb211c80319c") == 3);
+}
+
+namespace {
+
+/// Loses the first attempt of `put` as a failed save does, and rejects all other attempts.
+class rejecting_interceptor final : public interceptor {
+ public:
+  void before_request(context& ctx, std::string_view method) override {
+    if (method == "put" && ctx.attempt() == 1) return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
+    if (method == "put") return ctx.fail(code::resource_exhausted, "the queue is full");
+    if (method == "charge") ctx.refuse(code::resource_exhausted, "the queue is full");
+  }
+};
+
+}  // namespace
+
+TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt may have run") {
+  auto options = lab::options_of("server");
+  options.interceptors = {std::make_shared<rejecting_interceptor>()};
+  node server(options);
+  lab::host_bench(server, std::make_shared<lab::notes>());
+  const auto bench = server.client<lab::Bench>();
+  const auto unknown = bench.put([](auto) {}).wait();
+  REQUIRE_FALSE(unknown);
+  CHECK(unknown.error().may_have_executed);
+  CHECK(unknown.error().text ==
+        "the queue is full. The outcome of attempt 1 is unknown, so the call may or may not have been "
+        "executed.");
+  const auto rejected = bench.charge(1).wait();
+  REQUIRE_FALSE(rejected);
+  CHECK_FALSE(rejected.error().may_have_executed);
+  CHECK(rejected.error().text.find("may not have been executed") == std::string::npos);
+}

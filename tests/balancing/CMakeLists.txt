@@ -1,0 +1,28 @@
+# Each policy has a test of its name.
+file(STRINGS "${PROJECT_SOURCE_DIR}/framework/include/troupe/balancing/policies.def" policy_tests REGEX "^TROUPE_POLICY\\(")
+list(TRANSFORM policy_tests REPLACE "^TROUPE_POLICY\\(([a-z0-9_]+)\\).*" "policies/\\1_test.cpp")
+
+troupe_add_test(balancing
+  SOURCES
+    ${policy_tests}
+    allocation_test.cpp
+    aperture_test.cpp
+    redirect_threshold_test.cpp
+    ejection_test.cpp
+    stats/service_stats_test.cpp
+    explain_test.cpp
+    hash_ring_test.cpp
+    stats/latency_histogram_test.cpp
+    policies/maglev_table_test.cpp
+    stats/method_stats_test.cpp
+    stats/outcome_counts_test.cpp
+    policy_kind_test.cpp
+    policy_test.cpp
+    replica_table_test.cpp
+    probing_test.cpp
+    replica_set_test.cpp
+    min_score_index_test.cpp
+    score_cache_test.cpp
+  LINKS troupe_balancing)
+# It has an operator new of its own.
+set_source_files_properties(allocation_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,0 +1,252 @@
+// A node in its own process keeps serving at every port, and within its memory bound, whatever one peer does.
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <local_cluster/process.hpp>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <capnp/ez-rpc.h>
+#include <capnp/message.h>
+#include <capnp/rpc.capnp.h>
+#include <capnp/serialize.h>
+#include <doctest/doctest.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <troupe/gateway.capnp.h>
+#include <troupe/node/node.hpp>
+#include "net/unix_socket.hpp"
+
+#include "end_to_end/cluster/running_example.hpp"
+#include "gateway/http.hpp"
+#include "hello.troupe.hpp"
+#include "scratch_folder.hpp"
+
+namespace {
+
+using namespace std::chrono_literals;
+using troupe::net::owned_fd;
+
+std::string content_of(const std::filesystem::path& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+owned_fd connect_by_tcp(const troupe::endpoint& to) {
+  owned_fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const auto address = troupe::net::to_kernel(to);
+  REQUIRE(::connect(socket.get(), address.get(), address.size) == 0);
+  return socket;
+}
+
+/// `hello_greeter` with default limits and all of its ports open.
+class exposed_node {
+ public:
+  explicit exposed_node(bool uses_tls) : uses_tls_(uses_tls) {
+    std::vector<std::string> arguments = {"--name=exposed",        "--cluster=exposed",
+                                          "--listen=127.0.0.1:0",  "--gateway.listen=127.0.0.1:0",
+                                          "--metrics=127.0.0.1:0", "--gateway.rpc=127.0.0.1:0"};
+    if (uses_tls) {
+      const auto command =
+          "cd " + folder_.path().string() +
+          " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=web"
+          " -keyout key -out crt 2>/dev/null && (umask 077 && cat key crt >web.pem)";
+      REQUIRE(std::system(command.c_str()) == 0);
+      arguments.push_back("--gateway.certificate=" + (folder_.path() / "web.pem").string());
+    }
+    const auto* const programs = std::getenv("TROUPE_BIN_DIR");
+    REQUIRE_MESSAGE(programs != nullptr, "run this test with ctest, or set TROUPE_BIN_DIR");
+    troupe::local::process_order order;
+    order.program = std::filesystem::path(programs) / "hello_greeter";
+    order.arguments = arguments;
+    order.log = folder_.path() / "log";
+    order.lifetime = troupe::local::lifetime::bound;
+    process = troupe::test::required(troupe::local::start_process(order));
+    metrics = logged_address("metrics");
+    link = logged_address("listens");
+    web = logged_address("HTTP");
+    rpc = logged_address("RPC");
+    for (int i = 0; i < 2000 && http::get(metrics, "/ready/hello.Greeter").status != 200; ++i)
+      std::this_thread::sleep_for(10ms);
+  }
+  exposed_node(const exposed_node&) = delete;
+  ~exposed_node() { troupe::local::send_signal(process, SIGKILL); }
+
+  /// One connection to each port, and one to the Unix socket.
+  std::vector<owned_fd> connect_to_all() const {
+    std::vector<owned_fd> sockets;
+    for (const auto& port : {web, rpc, metrics, link}) sockets.push_back(connect_by_tcp(port));
+    sockets.push_back(troupe::net::connect_nearby(link).value_or(owned_fd()));
+    REQUIRE(sockets.back().get() >= 0);
+    return sockets;
+  }
+
+  void check_all_ports_serve() const {
+    CHECK(http::get(metrics, "/metrics").status == 200);
+    const auto curl = std::string("curl -skf -m 20 -o /dev/null ") + (uses_tls_ ? "https://" : "http://") +
+                      to_string(web) + "/live";
+    CHECK(std::system(curl.c_str()) == 0);
+    capnp::EzRpcClient client(to_string(rpc));
+    CHECK_NOTHROW(
+        client.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(client.getWaitScope()));
+    for (const bool by_unix_socket : {false, true}) {
+      troupe::node_options options;
+      options.role = troupe::membership::role::observer;
+      options.join = {to_string(link)};
+      options.links.nearby = by_unix_socket;
+      options.log.level = "off";
+      const troupe::node caller(options);
+      CHECK(caller.client<hello::Greeter>().greet("ann").within(20s).wait());
+    }
+  }
+
+  std::string log() const { return content_of(folder_.path() / "log"); }
+  std::string proc_file(const std::string& name) const {
+    return content_of("/proc/" + std::to_string(process.pid) + "/" + name);
+  }
+  long cpu_millis() const {
+    clockid_t clock = 0;
+    timespec used{};
+    REQUIRE(::clock_getcpuclockid(process.pid, &clock) == 0);
+    REQUIRE(::clock_gettime(clock, &used) == 0);
+    return used.tv_sec * 1000 + used.tv_nsec / 1'000'000;
+  }
+  std::size_t peak_mebibytes() const {
+    const auto status = proc_file("status");
+    return std::stoul(status.substr(status.find("VmHWM:") + 6)) / 1024;
+  }
+
+  troupe::local::process_id process;
+  troupe::endpoint link, web, rpc, metrics;
+
+ private:
+  troupe::endpoint logged_address(const std::string& keyword) const {
+    for (int i = 0; i < 2000; ++i, std::this_thread::sleep_for(10ms)) {
+      const auto text = log();
+      const auto start = text.find("127.0.0.1:", text.find(keyword));
+      if (start == std::string::npos) continue;
+      return troupe::parse_endpoint(text.substr(start, text.find_first_not_of("0123456789.:", start) - start))
+          .value();
+    }
+    FAIL("no address after '", keyword, "' in: ", log());
+    return {};
+  }
+
+  const bool uses_tls_;
+  scratch_folder folder_;
+};
+
+void reset_and_half_close(const exposed_node& node) {
+  for (const std::string bytes : {"", "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n", "\x16\x03"}) {
+    for (const auto& socket : node.connect_to_all()) {
+      (void)::send(socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      const linger reset{.l_onoff = 1, .l_linger = 0};
+      ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    }
+    for (const auto& socket : node.connect_to_all()) {
+      (void)::send(socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      ::shutdown(socket.get(), SHUT_WR);
+    }
+  }
+}
+
+void exhaust_descriptors(const exposed_node& node) {
+  rlimit usual{};
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, nullptr, &usual) == 0);
+  const rlimit none_left{.rlim_cur = 3, .rlim_max = usual.rlim_max};
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &none_left, nullptr) == 0);
+  const auto logged_before = node.log().size();
+  const auto pending = node.connect_to_all();
+  const auto cpu_before = node.cpu_millis();
+  std::this_thread::sleep_for(1s);
+  CHECK_MESSAGE(node.cpu_millis() - cpu_before < 400, "a listener spins");
+  const auto logged = node.log().substr(logged_before);
+  CHECK_MESSAGE(logged.find("gateway: cannot accept connections") != std::string::npos, logged);
+  CHECK_MESSAGE(logged.find("no file descriptors left") != std::string::npos, logged);
+  CHECK_MESSAGE(std::count(logged.begin(), logged.end(), '\n') < 15, logged);
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &usual, nullptr) == 0);
+}
+
+}  // namespace
+
+TEST_CASE("resets, half-closes and descriptor exhaustion leave every port serving") {
+  if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") != 0) {
+    MESSAGE("skipped: curl or openssl is not installed");
+    return;
+  }
+  for (const bool uses_tls : {false, true}) {
+    CAPTURE(uses_tls);
+    const exposed_node node(uses_tls);
+    exhaust_descriptors(node);
+    node.check_all_ports_serve();
+    // While the process is stopped, connections are reset before it can accept them.
+    troupe::local::send_signal(node.process, SIGSTOP);
+    reset_and_half_close(node);
+    troupe::local::send_signal(node.process, SIGCONT);
+    for (int i = 0; i < 10; ++i) reset_and_half_close(node);
+    node.check_all_ports_serve();
+  }
+}
+
+TEST_CASE("one peer's unfinished requests stay within the memory bound, and other peers are served") {
+  const exposed_node node(false);
+  const auto before = node.peak_mebibytes();
+  // Each message announces 4 MiB and stops after 3. Together they are 600 MiB.
+  const std::string http_head =
+      "POST /hello.Greeter/greet HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+      "Content-Length: 4000000\r\n\r\n";
+  const std::string rpc_head("\0\0\0\0\x00\xff\x07\0", 8);
+  const std::string filler(3u << 20, ' ');
+  std::vector<std::pair<owned_fd, std::size_t>> senders;
+  for (int i = 0; i < 200; ++i) {
+    senders.emplace_back(connect_by_tcp(i % 2 == 0 ? node.web : node.rpc), 0);
+    const auto& head = i % 2 == 0 ? http_head : rpc_head;
+    REQUIRE(::send(senders.back().first.get(), head.data(), head.size(), MSG_NOSIGNAL) > 0);
+  }
+  for (int round = 0; round < 20; ++round, std::this_thread::sleep_for(50ms))
+    for (auto& [socket, sent] : senders)
+      sent += static_cast<std::size_t>(std::max<ssize_t>(
+          ::send(socket.get(), filler.data(), filler.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT), 0));
+  CHECK(http::post(node.web, "/hello.Greeter/greet", R"({"name": "ann"})").status == 200);
+  const auto body = R"({"name": "ann")" + std::string(1u << 20, ' ') + "}";
+  http::connection other(node.web, "127.0.0.2");
+  other.send(http_head.substr(0, http_head.find("4000000")) + std::to_string(body.size()) + "\r\n\r\n" +
+             body);
+  CHECK(http::parsed(other.read_until("\r\n\r\n")).status == 200);
+  CHECK(node.peak_mebibytes() - before < 256);
+}
+
+TEST_CASE("RPC calls that are never read or finished stay within the memory bound") {
+  const exposed_node node(false);
+  const auto before = node.peak_mebibytes();
+  const auto socket = connect_by_tcp(node.rpc);
+  const timeval timeout{.tv_sec = 1, .tv_usec = 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+  const auto send_message = [&](capnp::MessageBuilder& message) {
+    const auto words = capnp::messageToFlatArray(message);
+    const auto bytes = words.asBytes();
+    return ::send(socket.get(), bytes.begin(), bytes.size(), MSG_NOSIGNAL) ==
+           static_cast<ssize_t>(bytes.size());
+  };
+  capnp::MallocMessageBuilder bootstrap, names;
+  bootstrap.initRoot<capnp::rpc::Message>().initBootstrap().setQuestionId(0);
+  REQUIRE(send_message(bootstrap));
+  auto call = names.initRoot<capnp::rpc::Message>().initCall();
+  call.initTarget().initPromisedAnswer().setQuestionId(0);
+  call.setInterfaceId(capnp::typeId<troupe::gateway::idl::Gateway>());
+  call.setMethodId(1);
+  for (std::uint32_t id = 1; id <= 100'000; ++id) {
+    call.setQuestionId(id);
+    if (!send_message(names)) break;  // backpressure
+  }
+  capnp::EzRpcClient other(to_string(node.rpc));
+  CHECK_NOTHROW(
+      other.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(other.getWaitScope()));
+  CHECK(node.peak_mebibytes() - before < 256);
+}

@@ -1,5 +1,0 @@
-troupe_add_test(retry
-  SOURCES
-    retry_test.cpp
-    throttle_test.cpp
-  LINKS troupe::retry)

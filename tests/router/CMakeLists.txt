@@ -1,0 +1,9 @@
+troupe_add_test(router
+  SOURCES
+    call_error_test.cpp
+    connection_pool_test.cpp
+    open_streams_test.cpp
+    channel_impl_test.cpp
+    upload_test.cpp
+  LINKS troupe_router spdlog::spdlog
+  SECONDS 120)

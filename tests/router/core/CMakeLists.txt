@@ -1,0 +1,31 @@
+troupe_add_test(router_core
+  SOURCES
+    attempt_test.cpp
+    attempt_format_test.cpp
+    hedge_delay_test.cpp
+    call_manager_backups_test.cpp
+    call_manager_owners_test.cpp
+    call_manager_probes_test.cpp
+    call_manager_retries_test.cpp
+    call_manager_test.cpp
+    call_sampler_test.cpp
+    call_slab_test.cpp
+    call_state_test.cpp
+    dialler_test.cpp
+    error_messages_test.cpp
+    hedge_gate_test.cpp
+    peer_manager_test.cpp
+    node_table_test.cpp
+    options_test.cpp
+    recent_calls_test.cpp
+    method_availability_test.cpp
+    replica_selection_test.cpp
+    router_core_test.cpp
+    schedule_test.cpp
+    service_options_test.cpp
+    service_table_test.cpp
+    subsetting_test.cpp
+    replica_health_test.cpp
+    stream_resume_backoff_test.cpp
+    timer_wheel_test.cpp
+  LINKS troupe_router_core)

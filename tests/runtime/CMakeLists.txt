@@ -1,0 +1,9 @@
+troupe_add_test(runtime
+  SOURCES
+    pinned_actor_test.cpp
+    rate_limited_logger_test.cpp
+    inbox_test.cpp
+    threads_test.cpp
+    scheduler_lag_monitor_test.cpp
+  LINKS troupe_runtime spdlog::spdlog
+  SECONDS 120)

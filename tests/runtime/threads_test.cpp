@@ -1,0 +1,102 @@
+// The framework's threads: what an uncaught exception does to them, and the pool for blocking work.
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include <doctest/doctest.h>
+
+#include "runtime/actor_runtime.hpp"
+#include "os/thread.hpp"
+#include "os/thread_pool.hpp"
+
+#include "eventually.hpp"
+#include "forked.hpp"
+#include "no_new_threads.hpp"
+
+using namespace troupe;
+using test::eventually;
+
+namespace {
+
+void throw_test_error() { throw std::runtime_error("test error"); }
+
+void check_aborts(const std::string& component, const std::function<void(runtime::actor_runtime&)>& provoke) {
+  const auto child = test::end_of([&] {
+    runtime::actor_runtime engine(1);
+    provoke(engine);
+    std::this_thread::sleep_for(20s);
+    ::_exit(0);
+  });
+  CAPTURE(child.said);
+  CHECK(child.aborted);
+  CHECK(child.said.find("the " + component + " of this node failed: test error") != std::string::npos);
+}
+
+struct blocked_jobs {
+  std::function<void()> job() {
+    return [this] {
+      ++started;
+      eventually([this] { return released.load(); });
+      ++finished;
+    };
+  }
+
+  std::atomic<int> started{0}, finished{0};
+  std::atomic<bool> released{false};
+};
+
+}  // namespace
+
+TEST_CASE("an exception at the top of a framework thread is reported and ends the process") {
+  check_aborts("test thread", [](auto&) { os::start_thread("test thread", throw_test_error).join(); });
+  check_aborts("event loop", [](auto& engine) { engine.loop().post([] { throw_test_error(); }); });
+  check_aborts("worker pool", [](auto& engine) { engine.run_on_pool(throw_test_error); });
+  check_aborts("thread for blocking work", [](auto& engine) { (void)engine.run_blocking(throw_test_error); });
+}
+
+TEST_CASE_FIXTURE(blocked_jobs, "the thread pool bounds its threads and its queue, and recovers") {
+  os::thread_pool pool({.threads_max = 3, .queue_max = 2});
+  for (int i = 0; i < 5; ++i) CHECK(pool.submit(job()));
+  const auto rejected = pool.submit(job());
+  CHECK(rejected.error() ==
+        error{code::resource_exhausted, "all 3 threads are busy and the queue is full with 2 jobs"});
+  CHECK(eventually([&] { return started == 3; }));
+  released = true;
+  CHECK(eventually([&] { return finished == 5; }));
+  CHECK(pool.submit(job()));
+}
+
+TEST_CASE_FIXTURE(blocked_jobs, "destroying the thread pool joins running jobs and discards queued ones") {
+  {
+    os::thread_pool pool({.threads_max = 1, .queue_max = 1});
+    CHECK(pool.submit(job()));
+    CHECK(eventually([&] { return started == 1; }));
+    // Discarding the second job releases the first.
+    std::shared_ptr<void> release_when_discarded(nullptr, [this](void*) { released = true; });
+    CHECK(pool.submit([this, guard = std::move(release_when_discarded)] { ++started; }));
+  }
+  CHECK(started == 1);
+  CHECK(finished == 1);
+}
+
+TEST_CASE_FIXTURE(blocked_jobs, "the thread pool logs and survives a failure to create threads") {
+  int logged = 0;
+  os::thread_pool pool(
+      {.threads_max = 4, .queue_max = 4, .log_error = [&](const std::string&) { ++logged; }});
+  {
+    const test::no_new_threads limit;
+    CHECK(pool.submit(job()).error().text.starts_with("cannot start the thread for blocking work"));
+  }
+  CHECK(pool.submit(job()));
+  {
+    const test::no_new_threads limit;
+    CHECK(pool.submit(job()));  // these wait for the thread that exists
+    CHECK(pool.submit(job()));
+  }
+  released = true;
+  CHECK(eventually([&] { return finished == 3; }));
+  CHECK(logged == 2);
+}

@@ -1,0 +1,137 @@
+// Parsing and matching of authorization rules.
+#include <doctest/doctest.h>
+
+#include "security/authorization/authorization_policy.hpp"
+
+namespace troupe::security {
+
+namespace {
+
+authorization_policy policy_of(const authorization_rules& rules) {
+  return authorization_policy::parse(rules).value();
+}
+
+const authorization_policy shop_policy =
+    policy_of({.allow = {"shop.Payment.*: node:cart-* role:clerk", "shop.Payment.refund: role:clerk",
+                         "shop.Report.*: client:bi"},
+               .roles = {"clerk: client:ann client:b*"}});
+
+bool may_call(const char* principal, const char* method, const char* annotations = "",
+              const authorization_policy& policy = shop_policy) {
+  return policy.policy_for(method, annotations).allows(principal);
+}
+
+}  // namespace
+
+TEST_CASE("a method with rules is for the principals that they list, and one without is for all") {
+  CHECK(may_call("node:cart-1", "shop.Payment.charge"));
+  CHECK(may_call("client:bob", "shop.Payment.charge"));
+  CHECK(may_call("node:cart-1", "shop.Payment.refund"));
+  CHECK_FALSE(may_call("node:stock-1", "shop.Payment.charge"));
+  CHECK_FALSE(may_call("client:cart-1", "shop.Payment.charge"));
+  CHECK_FALSE(may_call("anonymous", "shop.Payment.charge"));
+  CHECK_FALSE(may_call("node:cart-1", "shop.Report.read"));
+  CHECK(may_call("node:stock-1", "shop.Cart.get"));
+  CHECK(may_call("anonymous", "shop.Cart.get"));
+}
+
+TEST_CASE("an explanation names the rule and the place that its comment gives") {
+  const auto policy = policy_of({.allow = {"shop.Report.*: client:bi  # cluster.toml:4"}});
+  const auto report = policy.policy_for("shop.Report.read", "");
+  CHECK(report.explain("node:x") ==
+        "not listed in the allow rule 'shop.Report.*: client:bi' (cluster.toml:4)");
+  CHECK(report.explain("client:bi") ==
+        "listed in the allow rule 'shop.Report.*: client:bi' (cluster.toml:4)");
+  CHECK(policy.policy_for("shop.Cart.get", "").explain("node:x") == "no rule restricts this method");
+}
+
+TEST_CASE("rules that match no method and roles without members are reported") {
+  CHECK(shop_policy.unused_subjects({"shop.Payment.refund", "shop.Cart.get"}) ==
+        std::vector<std::string>{"shop.Report.*"});
+  CHECK(shop_policy.undefined_roles("role:clerk & role:boss node:*") == std::vector<std::string>{"boss"});
+}
+
+TEST_CASE("a rule for all methods does not apply to the admin service, but to any other") {
+  const auto broad = policy_of({.allow = {"*: node:*", "troupe.Admin.explain: client:ann"}});
+  CHECK_FALSE(may_call("client:ann", "shop.Cart.get", "", broad));
+  CHECK_FALSE(may_call("client:ann", "troupe.Extra.get", "", broad));
+  CHECK_FALSE(may_call("node:cart-1", "troupe.Admin.drain", "operator:*", broad));
+  CHECK(may_call("operator:eve", "troupe.Admin.drain", "operator:*", broad));
+  CHECK(may_call("client:ann", "troupe.Admin.explain", "operator:*", broad));
+}
+
+TEST_CASE("annotations apply only if no allow rule matches, and all of them must be satisfied") {
+  CHECK(may_call("node:cart-1", "shop.Payment.charge", "operator:*"));
+  CHECK(may_call("client:ann", "shop.Cart.clear", "node:admin role:clerk"));
+  CHECK(may_call("client:ann", "shop.Cart.clear", "role:clerk & client:a*"));
+  CHECK_FALSE(may_call("client:bob", "shop.Cart.clear", "role:clerk & client:a*"));
+}
+
+TEST_CASE("a malformed annotation or an undefined role denies every principal") {
+  CHECK_FALSE(may_call("client:ann", "shop.Cart.clear", "ann"));
+  CHECK_FALSE(may_call("client:ann", "shop.Cart.clear", " "));
+  CHECK_FALSE(may_call("client:ann", "shop.Cart.clear", "role:boss"));
+}
+
+TEST_CASE("every principal may do what anonymous may") {
+  for (const auto* principal : {"anonymous", "client:low", "node:cart-1"})
+    CHECK(may_call(principal, "shop.Cart.get", "anonymous"));
+  CHECK_FALSE(may_call("anonymous", "shop.Cart.get", "client:* operator:* node:*"));
+}
+
+TEST_CASE("a node may impersonate only the principals that a rule gives it") {
+  CHECK_FALSE(shop_policy.may_impersonate("node:gateway-1", "client:ann"));
+  const auto policy = policy_of({.impersonate = {"node:gateway-*: client:*"}});
+  CHECK(policy.may_impersonate("node:gateway-1", "client:ann"));
+  CHECK_FALSE(policy.may_impersonate("node:gateway-1", "operator:ann"));
+  CHECK_FALSE(policy.may_impersonate("client:gateway-1", "client:ann"));
+}
+
+TEST_CASE("a service with a served_by rule is served only by the nodes that it lists") {
+  const auto policy =
+      policy_of({.served_by = {"shop.*: node:shop-*", "shop.Payment: node:bank", "*Admin: node:x"}});
+  CHECK(policy.may_serve("node:bank", "shop.Payment"));
+  CHECK(policy.may_serve("node:shop-1", "shop.Payment"));
+  CHECK_FALSE(policy.may_serve("node:bank", "shop.Cart"));
+  CHECK(policy.may_serve("node:bank", "other.Service"));
+  CHECK(policy.may_serve("node:bank", admin_service_name));
+}
+
+TEST_CASE("a served_by rule in the form of an allow rule still applies, and an unused one is reported") {
+  const auto policy = policy_of({.served_by = {"shop.Cart.*: node:cart", "shop.Crat: node:cart"}});
+  CHECK_FALSE(policy.may_serve("node:bank", "shop.Cart"));
+  CHECK(policy.unused_service_subjects({"shop.Cart"}) == std::vector<std::string>{"shop.Crat"});
+}
+
+TEST_CASE("extra spaces are ignored, and two definitions of a role add up") {
+  const auto policy = policy_of({.allow = {" shop.Cart.* :  role:clerk ", "shop.Payment.charge: client:eve"},
+                                 .roles = {"clerk: client:ann", " clerk: client:bob"}});
+  for (const auto* principal : {"client:ann", "client:bob"})
+    CHECK(may_call(principal, "shop.Cart.get", "", policy));
+  CHECK_FALSE(may_call("client:eve", "shop.Cart.get", "", policy));
+  CHECK_FALSE(may_call("client:ann", "shop.Payment.charge", "", policy));
+}
+
+TEST_CASE("an invalid rule is rejected with its expected form") {
+  const auto rejects = [](const authorization_rules& rules, const std::string& message) {
+    const auto parsed = authorization_policy::parse(rules);
+    REQUIRE_FALSE(parsed);
+    CHECK_MESSAGE(parsed.error().text.find(message) != std::string::npos, parsed.error().text);
+  };
+  rejects({.allow = {"shop.Payment"}}, "invalid allow rule 'shop.Payment': write 'SUBJECT: PRINCIPAL ...'");
+  rejects({.allow = {"shop.Payment.*: cart-1"}}, "'cart-1' is not a principal");
+  rejects({.allow = {"shop.Payment.*: "}}, "the list of principals is empty");
+  rejects({.allow = {"shop.Payment.*: role:clerk"}}, "role 'clerk' is not defined");
+  rejects({.allow = {"shop.Payment: node:cart-1"}}, "it matches no method");
+  rejects({.allow = {"shop.A.* shop.B.*: node:cart-1"}}, "it matches no method");
+  rejects({.roles = {"clerk: client:ann", "boss: role:clerk"}}, "a role cannot contain another role");
+  rejects({.impersonate = {"client:web: client:*"}}, "write node:NAME, then the clients and operators");
+  rejects({.impersonate = {"node:gateway: node:*"}}, "write node:NAME, then the clients and operators");
+  rejects({.impersonate = {"node:gateway: anonymous"}}, "write node:NAME, then the clients and operators");
+  rejects({.served_by = {"shop.Payment: client:web"}}, "the nodes that may serve it");
+  CHECK(authorization_policy::check_annotation("node:cart-* role:clerk anonymous"));
+  for (const auto* invalid : {"clerk", "", "client:a\"b", "client:a & client:b"})
+    CHECK_FALSE(authorization_policy::check_annotation(invalid));
+}
+
+}  // namespace troupe::security

@@ -1,0 +1,80 @@
+# The benchmarks (TROUPE_BENCHMARKS): tools/bench_echo configures, builds and runs them. Peers and libraries
+# that are not installed are left out; nothing else in the build needs them.
+add_custom_target(benchmarks)
+
+find_package(benchmark QUIET)
+if(benchmark_FOUND)
+  troupe_add_tool(routing_bench SOURCES routing_bench.cpp LINKS troupe_router_core benchmark::benchmark)
+  troupe_add_tool(sealing_bench SOURCES sealing_bench.cpp LINKS troupe_security benchmark::benchmark)
+  add_dependencies(benchmarks routing_bench sealing_bench)
+else()
+  message(STATUS "routing_bench and sealing_bench are left out: libbenchmark-dev is not installed")
+endif()
+
+# A schema, its replicas (the server of that name), and the program that starts and calls them.
+function(troupe_add_replica_benchmark name)
+  add_library(${name}_idl STATIC)
+  troupe_add_idl(${name}_idl ${name}.capnp)
+  target_link_libraries(${name}_idl PUBLIC troupe_static_troupe)
+  troupe_add_tool(bench_${name}_server SOURCES bench_${name}_server.cpp LINKS ${name}_idl)
+  troupe_add_tool(bench_${name}
+    SOURCES bench_${name}.cpp
+    LINKS ${name}_idl local_cluster troupe_load CLI11::CLI11)
+  add_dependencies(bench_${name} bench_${name}_server)
+  add_dependencies(benchmarks bench_${name})
+endfunction()
+
+# A program that starts the example hello and calls it.
+function(troupe_add_hello_benchmark name)
+  troupe_add_tool(${name}
+    SOURCES ${name}.cpp
+    LINKS troupe_static_troupe local_cluster troupe_load CLI11::CLI11)
+  troupe_add_idl(${name} "${PROJECT_SOURCE_DIR}/examples/hello/hello.capnp")
+  target_compile_definitions(${name} PRIVATE TROUPE_HELLO_EXAMPLE="${PROJECT_SOURCE_DIR}/examples/hello")
+  add_dependencies(${name} hello_greeter)
+  add_dependencies(benchmarks ${name})
+endfunction()
+
+# gRPC's side of a benchmark.
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+  pkg_check_modules(GRPC QUIET IMPORTED_TARGET grpc++ protobuf)
+endif()
+find_program(PROTOC_EXECUTABLE protoc)
+find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
+if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
+  set(TROUPE_GRPC ON)
+else()
+  message(STATUS "gRPC is left out of the benchmarks: not installed "
+    "(libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)")
+endif()
+
+# A library of what `schema`, a .proto file of the same folder, declares.
+function(troupe_add_grpc name schema)
+  set(generated "${CMAKE_CURRENT_BINARY_DIR}/grpc")
+  file(MAKE_DIRECTORY "${generated}")
+  cmake_path(GET schema STEM stem)
+  set(sources "${generated}/${stem}.pb.cc" "${generated}/${stem}.grpc.pb.cc")
+  add_custom_command(
+    OUTPUT ${sources} "${generated}/${stem}.pb.h" "${generated}/${stem}.grpc.pb.h"
+    COMMAND "${PROTOC_EXECUTABLE}" "-I${CMAKE_CURRENT_SOURCE_DIR}" "--cpp_out=${generated}"
+      "--grpc_out=${generated}" "--plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN_EXECUTABLE}" "${schema}"
+    DEPENDS "${schema}"
+    COMMENT "Compiling ${schema}"
+    VERBATIM)
+  add_library(${name} STATIC ${sources})
+  target_include_directories(${name} SYSTEM PUBLIC "${generated}")
+  target_link_libraries(${name} PUBLIC PkgConfig::GRPC)
+endfunction()
+
+add_subdirectory(actors)
+add_subdirectory(choice)
+add_subdirectory(echo)
+add_subdirectory(failover)
+add_subdirectory(goodput)
+add_subdirectory(graph)
+add_subdirectory(links)
+add_subdirectory(load)
+add_subdirectory(membership)
+add_subdirectory(mixed)
+add_subdirectory(open_streams)

@@ -1,0 +1,27 @@
+# The echo benchmark: Troupe's client and server, those of its peers, and bench_echo, which runs them all.
+add_library(echo_measurement STATIC measurement.cpp)
+troupe_set_warnings(echo_measurement)
+
+# The schemas' code, generated once: the Troupe programs and the Cap'n Proto RPC ones share it.
+add_library(echo_idl STATIC)
+troupe_add_idl(echo_idl echo.capnp)
+target_link_libraries(echo_idl PUBLIC troupe_static_troupe)
+
+troupe_add_tool(troupe_echo_server SOURCES troupe_echo_server.cpp LINKS echo_idl)
+troupe_add_tool(troupe_echo_client SOURCES troupe_echo_client.cpp LINKS echo_idl echo_measurement)
+troupe_add_tool(capnp_rpc_echo_server SOURCES capnp_rpc_echo_server.cpp LINKS echo_idl CapnProto::capnp-rpc)
+troupe_add_tool(capnp_rpc_echo_client
+  SOURCES capnp_rpc_echo_client.cpp LINKS echo_idl echo_measurement CapnProto::capnp-rpc)
+troupe_add_tool(bench_echo SOURCES bench_echo.cpp LINKS troupe_security)
+troupe_add_tool(tcp_echo_server SOURCES tcp_echo_server.cpp)
+troupe_add_tool(tcp_echo_client SOURCES tcp_echo_client.cpp LINKS echo_measurement)
+add_dependencies(benchmarks bench_echo troupe_echo_server troupe_echo_client capnp_rpc_echo_server
+  capnp_rpc_echo_client tcp_echo_server tcp_echo_client)
+
+if(NOT TROUPE_GRPC)
+  return()
+endif()
+troupe_add_grpc(echo_grpc echo.proto)
+troupe_add_tool(grpc_echo_server SOURCES grpc_echo_server.cpp LINKS echo_grpc)
+troupe_add_tool(grpc_echo_client SOURCES grpc_echo_client.cpp LINKS echo_grpc echo_measurement)
+add_dependencies(benchmarks grpc_echo_server grpc_echo_client)

@@ -1,0 +1,118 @@
+#include "types.hpp"
+
+#include "wire/annotations.hpp"
+
+namespace troupe::capnpc {
+
+namespace {
+
+bool is_pointer(schema::Type::Reader type) {
+  return type.isText() || type.isData() || type.isStruct() || type.isList();
+}
+
+}  // namespace
+
+std::string_view describe(schema::Type::Reader type) {
+  switch (type.which()) {
+    case schema::Type::VOID:
+      return "Void";
+    case schema::Type::FLOAT32:
+    case schema::Type::FLOAT64:
+      return "a floating point number";
+    case schema::Type::LIST:
+      return "a list";
+    case schema::Type::STRUCT:
+      return "a struct";
+    case schema::Type::INTERFACE:
+      return "a capability";
+    case schema::Type::ANY_POINTER:
+      return "a pointer of any type";
+    default:
+      return "of another type";
+  }
+}
+
+bool can_be_key(schema::Type::Reader type) {
+  switch (type.which()) {
+    case schema::Type::VOID:
+    case schema::Type::FLOAT32:
+    case schema::Type::FLOAT64:
+    case schema::Type::LIST:
+    case schema::Type::STRUCT:
+    case schema::Type::INTERFACE:
+    case schema::Type::ANY_POINTER:
+      return false;
+    default:
+      return true;
+  }
+}
+
+std::string argument_type(const node_names& names, schema::Type::Reader type) {
+  switch (type.which()) {
+    case schema::Type::BOOL:
+      return "bool";
+    case schema::Type::INT8:
+      return "std::int8_t";
+    case schema::Type::INT16:
+      return "std::int16_t";
+    case schema::Type::INT32:
+      return "std::int32_t";
+    case schema::Type::INT64:
+      return "std::int64_t";
+    case schema::Type::UINT8:
+      return "std::uint8_t";
+    case schema::Type::UINT16:
+      return "std::uint16_t";
+    case schema::Type::UINT32:
+      return "std::uint32_t";
+    case schema::Type::UINT64:
+      return "std::uint64_t";
+    case schema::Type::FLOAT32:
+      return "float";
+    case schema::Type::FLOAT64:
+      return "double";
+    case schema::Type::TEXT:
+      return "::troupe::text_argument";
+    case schema::Type::DATA:
+      return "::troupe::data_argument";
+    case schema::Type::ENUM: {
+      const auto id = type.getEnum().getTypeId();
+      return names.node(id).getIsGeneric() ? "" : names.qualified(id);
+    }
+    default:
+      return "";
+  }
+}
+
+std::string item_type(const node_names& names, schema::Type::Reader type) {
+  switch (type.which()) {
+    case schema::Type::TEXT:
+      return "::capnp::Text";
+    case schema::Type::DATA:
+      return "::capnp::Data";
+    case schema::Type::STRUCT: {
+      const auto id = type.getStruct().getTypeId();
+      return names.node(id).getIsGeneric() ? "" : names.qualified(id);
+    }
+    case schema::Type::LIST: {
+      const auto element = type.getList().getElementType();
+      const auto name = is_pointer(element) ? item_type(names, element) : argument_type(names, element);
+      return name.empty() ? "" : "::capnp::List<" + name + ">";
+    }
+    default:
+      return "";
+  }
+}
+
+bool is_stream(schema::Field::Reader field) {
+  return field.isSlot() && field.getSlot().getType().isInterface() &&
+         field.getSlot().getType().getInterface().getTypeId() == wire::stream_id;
+}
+
+std::optional<schema::Type::Reader> items_of(schema::Field::Reader field) {
+  const auto scopes = field.getSlot().getType().getInterface().getBrand().getScopes();
+  const bool says = scopes.size() == 1 && scopes[0].isBind() && scopes[0].getBind()[0].isType();
+  return says ? std::optional(scopes[0].getBind()[0].getType()) : std::nullopt;
+}
+
+}  // namespace troupe::capnpc

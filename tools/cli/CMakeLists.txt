@@ -1,0 +1,67 @@
+# The command `troupe`.
+
+# A verb is a file: commands/explain.cpp defines add_explain_verb(command_line&). Adding one: put its name where
+# `troupe --help` should show it. What begins with a capital is the heading of those that follow.
+set(verbs
+  "Write a service" new dev idl
+  "Run a cluster on this machine" up ps logs restart scale down
+  "Call" call describe gateway wait
+  "Look into a cluster" members rtt services stats top graph explain calls trace tap
+  "Virtual actors" actors where inspect store
+  "Steer" join leave drain policy
+  "Put to the test" kill pause resume fault chaos sim
+  "Load and replay" bench record replay
+  "Secure" keys certs can
+  "Look up" options docs man completion)
+
+# From that list: add_verbs, which main calls.
+set(declarations "")
+set(calls "")
+set(verb_sources "")
+foreach(verb IN LISTS verbs)
+  if(verb MATCHES "^[A-Z]")
+    set(heading "${verb}")
+    continue()
+  endif()
+  string(APPEND declarations "void add_${verb}_verb(command_line& to);\n")
+  string(APPEND calls "  add_${verb}_verb(to);\n  to.app.get_subcommand(\"${verb}\")->group(\"${heading}\");\n")
+  list(APPEND verb_sources commands/${verb}.cpp)
+endforeach()
+file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp" @ONLY CONTENT [[// Generated from the list of verbs in tools/cli/CMakeLists.txt. Do not edit.
+#include "cli/command.hpp"
+
+namespace troupe::command {
+
+@declarations@
+void add_verbs(command_line& to) {
+@calls@}
+
+}  // namespace troupe::command
+]])
+
+include(starter.cmake)
+
+troupe_add_tool(troupe_command
+  SOURCES
+    admin_json.cpp
+    chaos_plan.cpp
+    connection.cpp
+    subprocess.cpp
+    keyring_command.cpp
+    load_run.cpp
+    main.cpp
+    usage_error.cpp
+    node_keys.cpp
+    output.cpp
+    parameters.cpp
+    processes.cpp
+    call_lookup.cpp
+    canary_load.cpp
+    ${verb_sources}
+    "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
+    "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp"
+  LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic troupe_static_gateway troupe_static_sqlite troupe_static_postgres CLI11::CLI11
+    nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
+set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
+target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

@@ -1,0 +1,82 @@
+// can: whether somebody may call a method, and by which rule, without calling it.
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/principal.hpp>
+#include "wire/text.hpp"
+
+#include "../connection.hpp"
+#include "../output.hpp"
+
+namespace troupe::command {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+struct can_options {
+  std::string who, method;
+};
+
+void can(const common_options& common, const can_options& wanted) {
+  const auto dot = wanted.method.rfind('.');
+  if (dot == std::string::npos || dot == 0)
+    throw stopped(misused, "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
+  const auto service = wanted.method.substr(0, dot);
+  const auto who = wanted.who.find(':') == std::string::npos && wanted.who != principal_kind::anonymous
+                       ? "node:" + wanted.who
+                       : wanted.who;
+  if (const auto kind = who.substr(0, who.find(':'));
+      kind != principal_kind::node && kind != principal_kind::client && kind != principal_kind::person &&
+      who != principal_kind::anonymous)
+    throw stopped(
+        misused,
+        "'" + who + "' is not a principal; write node:NAME, client:NAME, operator:NAME or anonymous");
+  const connection to(common);
+  // All replicas should have the same rules; each that has not is worth a line.
+  bool allowed = true;
+  bool answered = false;
+  std::optional<call_error> silent;
+  json nodes = json::array();
+  table shown({{"NODE"}, {"ANSWER"}, {"WHY"}});
+  for (const auto& one : to.serving(service)) {
+    const auto told = to.admin()
+                          .mayCall(who, service, wanted.method.substr(dot + 1))
+                          .on(one.self.node)
+                          .within(ask_within)
+                          .wait();
+    if (!told) {
+      silent = told.error();
+      shown.add({one.name, cell("?", colour::yellow), silent->text});
+      nodes.push_back(json::object({{"node", one.name}, {"allowed", nullptr}, {"why", silent->text}}));
+      continue;
+    }
+    answered = true;
+    allowed = allowed && told->getAllowed();
+    const auto why = wire::text_of(told->getWhy());
+    shown.add({one.name, told->getAllowed() ? cell("yes", colour::green) : cell("no", colour::red), why});
+    nodes.push_back(json::object({{"node", one.name}, {"allowed", told->getAllowed()}, {"why", why}}));
+  }
+  allowed = allowed && answered;
+  if (common.format == format::json)
+    print_json(json::object(
+        {{"who", who}, {"method", wanted.method}, {"allowed", allowed}, {"nodes", std::move(nodes)}}));
+  else
+    shown.print();
+  if (silent && !answered) throw stopped(exit_code_of(*silent), silent->explain());
+  if (!allowed) throw stopped(failed, who + " may not call " + wanted.method);
+}
+
+}  // namespace
+
+void add_can_verb(command_line& to) {
+  const auto wanted = std::make_shared<can_options>();
+  auto* verb = to.verb("can", "Says whether WHO may call a method, and by which rule, without calling it.",
+                       "  troupe can cart-1 shop.Payment.charge\n"
+                       "  troupe can operator:ann troupe.Admin.drain\n",
+                       [&common = to.common, wanted] { can(common, *wanted); });
+  verb->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")->required();
+  verb->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
+}
+
+}  // namespace troupe::command

@@ -1,0 +1,28 @@
+// inspect: the state of a virtual actor.
+#include <cstdio>
+
+#include "wire/text.hpp"
+
+#include "../connection.hpp"
+#include "../actor_args.hpp"
+#include "../output.hpp"
+
+namespace troupe::command {
+
+namespace {
+
+void show_state(const common_options& common, const one_actor& wanted) {
+  const connection to(common);
+  const auto any = to.serving(wanted.service).front().self.node;  // each reads it from the store
+  const auto told = need(to.admin().inspect(wanted.service, wanted.key).on(any).wait());
+  std::puts(printable_json(wire::view_of(told->getJson())).c_str());
+}
+
+}  // namespace
+
+void add_inspect_verb(command_line& to) {
+  add_verb_of_actor(to, "inspect", "Shows the saved state of a virtual actor as JSON, to operators.",
+                    show_state);
+}
+
+}  // namespace troupe::command

@@ -1,0 +1,52 @@
+// What bench and replay share: their options, making the calls, and telling what became of them.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "connection.hpp"
+#include "traffic/load_driver.hpp"
+#include "traffic/thresholds.hpp"
+#include "traffic/recording.hpp"
+
+namespace troupe::command {
+
+struct load_options {
+  std::uint32_t in_flight = 0;  // 0: not said
+  std::string node;
+  duration timeout{0};
+  router::metadata metadata;
+  std::vector<traffic::expectation> expected;
+  std::string picture;
+};
+
+/// Gives --in-flight, which excludes what opens the loop.
+CLI::Option* add_load_options(CLI::App* verb, load_options& into);
+
+/// With its flaws on stderr. Throws stopped.
+traffic::recording open_recording(const std::string& path);
+
+class load_run {
+ public:
+  /// Makes the calls, until they are done or somebody interrupts. `options` must outlive it. Throws stopped.
+  load_run(const connection& to, const std::string& service, const load_options& options, traffic::plan what);
+
+  void print() const;
+  nlohmann::ordered_json as_json() const;
+  /// Writes the picture. Throws stopped where an expectation is not met, or there are other `complaints`.
+  void conclude(std::vector<std::string> complaints) const;
+  const traffic::tally& all() const { return found_.all; }
+
+ private:
+  double per_second(const traffic::tally& of) const;
+
+  std::string service_;
+  const load_options& options_;
+  traffic::findings found_;
+  std::map<std::string, traffic::tally> replicas_;
+};
+
+}  // namespace troupe::command

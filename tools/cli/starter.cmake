@@ -1,0 +1,18 @@
+# Writes what starter.hpp declares. The files are named: whoever tries the example leaves others beside them.
+set(rows "")
+foreach(name
+    .github/workflows/test.yml .gitignore CMakeLists.txt README.md chaos.toml cluster.toml
+    greet.cpp greeter.capnp greeter.cpp greeter_service.hpp greeter_test.cpp)
+  set(path "${PROJECT_SOURCE_DIR}/examples/starter/${name}")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${path}")
+  file(READ "${path}" text)
+  string(APPEND rows "      {\"${name}\", R\"file(${text})file\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp" @ONLY CONTENT [[// Generated from examples/starter. Do not edit.
+#include "cli/starter.hpp"
+
+std::vector<troupe::command::starter_file> troupe::command::starter_files() {
+  return {
+@rows@  };
+}
+]])

@@ -1,0 +1,56 @@
+#include "stats.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <numeric>
+
+namespace troupe::traffic {
+
+namespace {
+
+constexpr std::uint64_t per_octave = 256;
+
+std::uint64_t bucket_of(duration sample) {
+  const auto nanos = static_cast<std::uint64_t>(std::max(sample, 0ns).count());
+  const auto shift = static_cast<std::uint64_t>(std::bit_width(nanos / (2 * per_octave)));
+  return shift * per_octave + (nanos >> shift);
+}
+
+duration longest_in(std::uint64_t bucket) {
+  const auto shift = std::max<std::uint64_t>(bucket / per_octave, 1) - 1;
+  return duration(((bucket - shift * per_octave + 1) << shift) - 1);
+}
+
+}  // namespace
+
+void histogram::add(duration sample) {
+  const auto bucket = bucket_of(sample);
+  if (bucket >= buckets_.size()) buckets_.resize(bucket + 1);
+  ++buckets_[bucket];
+  ++count_;
+  longest_ = std::max(longest_, sample);
+}
+
+duration histogram::quantile(double q) const {
+  const auto rank = static_cast<std::uint64_t>(std::max(1., std::ceil(q * static_cast<double>(count_))));
+  std::uint64_t seen = 0;
+  for (std::size_t i = 0; i < buckets_.size(); ++i)
+    if ((seen += buckets_[i]) >= rank) return std::min(longest_in(i), longest_);
+  return longest_;
+}
+
+std::uint64_t histogram::below(duration limit) const {
+  const auto end = std::min<std::uint64_t>(bucket_of(limit), buckets_.size());
+  return std::accumulate(buckets_.data(), buckets_.data() + end, std::uint64_t{0});
+}
+
+void tally::add(code how, duration took) {
+  ++calls;
+  if (how == code::ok || how == code::deadline_exceeded) times.add(took);
+  if (how == code::ok) return;
+  ++errors;
+  ++errors_by_code[how];
+}
+
+}  // namespace troupe::traffic
