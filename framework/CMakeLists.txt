@@ -8,7 +8,7 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # The same objects go into static and shared libraries. These options keep their calls direct in both.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-add_compile_options(-fno-semantic-interposition -fno-plt)
+add_compile_options(-fno-semantic-interposition -fno-plt -fvisibility-inlines-hidden)
 
 include(TroupeModules)
 troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")

@@ -8,7 +8,8 @@ add_library(api INTERFACE)
 troupe_add_idl(api greeter.capnp)
 
 add_executable(greeter greeter.cpp)
-target_link_libraries(greeter PRIVATE api troupe::troupe)
+# The gateway serves /metrics, /live and /ready.
+target_link_libraries(greeter PRIVATE api troupe::troupe troupe::gateway)
 
 add_executable(greet greet.cpp)
 target_link_libraries(greet PRIVATE api troupe::troupe)

@@ -35,6 +35,8 @@ function(troupe_set_warnings target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
     # Designated initializers leave out on purpose what has a default.
     -Wno-missing-field-initializers
+    # KJ's macros use it.
+    $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
     # g++ 12 reports members of std::variant's other alternatives.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
     # Of sources that are compiled together it believes that they are headers.
@@ -88,18 +90,21 @@ function(troupe_add_test name)
   target_link_libraries(${target} PRIVATE ${arg_LINKS} doctest::doctest)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
   troupe_set_warnings(${target})
+  # Clang's -Wconversion includes this warning, unlike GCC's. It objects to loops over lists of literals.
+  target_compile_options(${target} PRIVATE -Wno-sign-conversion)
   if(NOT arg_OPTIMIZED)
     target_compile_options(${target} PRIVATE -O0)
     target_precompile_headers(${target} REUSE_FROM troupe_test_precompiled)
   endif()
   add_test(NAME ${name} COMMAND ${target})
-  if(NOT arg_LABEL OR arg_LABEL STREQUAL "unit")
-    # What `ctest -L unit` runs, and nothing else, is built by --target unit_tests.
-    if(NOT TARGET unit_tests)
-      add_custom_target(unit_tests)
-    endif()
-    add_dependencies(unit_tests ${target})
+  if(NOT arg_LABEL)
+    set(arg_LABEL unit)
   endif()
+  # The target unit_tests builds what `ctest -L unit` runs, and so on for each label.
+  if(NOT TARGET ${arg_LABEL}_tests)
+    add_custom_target(${arg_LABEL}_tests)
+  endif()
+  add_dependencies(${arg_LABEL}_tests ${target})
   troupe_limit_test(${name} LABEL "${arg_LABEL}" SECONDS "${arg_SECONDS}")
   set_tests_properties(${name} PROPERTIES RUN_SERIAL ${arg_SERIAL}
     ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")

@@ -13,7 +13,6 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/troupeConfigVersion.cmak
 install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfig.cmake"
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
-  "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake"
   "${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")
@@ -22,3 +21,10 @@ install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "
 file(RELATIVE_PATH pc_to_prefix "/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/")
 configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe.pc.in" "${PROJECT_BINARY_DIR}/troupe.pc" @ONLY)
 install(FILES "${PROJECT_BINARY_DIR}/troupe.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+get_property(components GLOBAL PROPERTY TROUPE_COMPONENTS)
+list(REMOVE_ITEM components troupe)
+foreach(component IN LISTS components)
+  set(pc_file "${PROJECT_BINARY_DIR}/troupe-${component}.pc")
+  configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe-component.pc.in" "${pc_file}" @ONLY)
+  install(FILES "${pc_file}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+endforeach()

@@ -5,7 +5,7 @@ find_program(TROUPE_CLANG_FORMAT clang-format-14)
 find_program(TROUPE_CLANG_TIDY clang-tidy-14)
 find_program(TROUPE_CLANG clang++-14)
 
-set(checkers rooms size names porch)
+set(checkers layers size names public_api)
 if(TROUPE_CLANG_FORMAT)
   list(APPEND checkers format)
 endif()

@@ -1,5 +1,6 @@
-# The table of rooms, held: includes, clocks and sleeps.
-add_test(NAME layering COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/check_layering.sh" "${PROJECT_SOURCE_DIR}/framework")
+# Holds the sources to framework/layers.txt.
+find_program(TROUPE_PYTHON python3 REQUIRED)
+add_test(NAME layering COMMAND "${TROUPE_PYTHON}" -B "${PROJECT_SOURCE_DIR}/tools/checks/layers.py")
 troupe_limit_test(layering LABEL style)
 
 add_test(NAME layering_self_test COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/self_test.sh")

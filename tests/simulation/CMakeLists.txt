@@ -4,7 +4,7 @@ troupe_add_test(simulation
     membership_test.cpp
     routing_test.cpp
   LINKS troupe_simulator troupe_router_core troupe_membership_swim
-  SECONDS 180)
+  LABEL long OPTIMIZED SECONDS 180)
 
 # The simulator itself: its queues against theory, its contenders against their papers, its rules against who breaks
 # them.
@@ -20,7 +20,7 @@ troupe_add_test(simulator
     simulator_test.cpp
     invariant_checker_test.cpp
   LINKS troupe_simulator
-  SECONDS 180)
+  LABEL long OPTIMIZED SECONDS 180)
 
 # Overload control with the real router and admission cores, in virtual time.
 troupe_add_test(overload
@@ -29,4 +29,4 @@ troupe_add_test(overload
     overload_test.cpp
     random_workload.cpp
   LINKS troupe_simulator
-  SECONDS 240)
+  LABEL long OPTIMIZED SECONDS 240)

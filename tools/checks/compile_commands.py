@@ -57,7 +57,7 @@ class compilations:
                 self.commands[path] = command(entry)
 
     def make_generated(self):
-        """Has the headers made that the tree includes and the schema compilers write. Not by ninja, for whom the rooms
+        """Has the headers made that the tree includes and the schema compilers write. Not by ninja, for whom the modules
         come first, as the targets that have schemas link them; and with the plugin that tools/check has built."""
         def ask(*words):
             done = subprocess.run(["ninja", "-C", self.build, "-t", *words], capture_output=True, text=True, check=True)

@@ -1,5 +1,5 @@
-"""The shape of a C++ file as this project writes them: its classes with their fields and methods, its functions with
-their lines. Not a compiler: it follows brackets from declaration to declaration, and does not look into functions.
+"""Finds the functions of a C++ file, and their lengths. It is not a compiler: it follows brackets from one declaration
+to the next, and does not look into function bodies.
 """
 
 import re
@@ -18,12 +18,6 @@ _IN_FRONT = {"alignas", "decltype", "explicit", "noexcept", "requires"}
 class function:
     def __init__(self, name, line, lines):
         self.name, self.line, self.lines = name, line, lines
-
-
-class shape_of_class:
-    def __init__(self, name, line):
-        self.name, self.line = name, line
-        self.private_methods, self.fields = 0, 0
 
 
 def _blank_directives(text):
@@ -46,7 +40,7 @@ class _reader:
             self.lines.append(line)
         self.tokens += [""] * 4
         self.lines += [line] * 4
-        self.functions, self.classes = [], []
+        self.functions = []
 
     def past_group(self, i):
         """Behind the bracket that closes the one at i."""
@@ -72,30 +66,21 @@ class _reader:
         return i
 
     def past_semicolon(self, i):
-        """Behind the `;` that ends a declaration, and how many commas stand before it outside of brackets."""
-        commas = 0
-        while self.tokens[i] and self.tokens[i] != ";":
-            if self.tokens[i] in _OPEN:
-                i = self.past_group(i)
-                continue
-            if self.tokens[i] == "}":
-                return i, commas
-            commas += self.tokens[i] == ","
-            i += 1
-        return i + 1, commas
+        """The index after the `;` that ends a declaration."""
+        while self.tokens[i] not in (";", "}", ""):
+            i = self.past_group(i) if self.tokens[i] in _OPEN else i + 1
+        return i if self.tokens[i] == "}" else i + 1
 
-    def scope(self, i, inside, prefix):
-        """The declarations of a namespace or a class up to the bracket that closes it. `inside` is the class, or None."""
-        private = inside is not None and inside.private_by_default
+    def scope(self, i, prefix):
+        """Reads the declarations of a namespace or a class, and returns the index after its closing bracket."""
         while self.tokens[i] and self.tokens[i] != "}":
             if self.tokens[i] in ("public", "private", "protected") and self.tokens[i + 1] == ":":
-                private = self.tokens[i] == "private"
                 i += 2
             else:
-                i = self.declaration(i, inside, private, prefix)
+                i = self.declaration(i, prefix)
         return i + 1 if self.tokens[i] else i
 
-    def declaration(self, i, inside, private, prefix):
+    def declaration(self, i, prefix):
         first, token = i, self.tokens[i]
         if token == "template" and self.tokens[i + 1] == "<":
             i = self.past_angles(i + 1)
@@ -105,20 +90,20 @@ class _reader:
         if token == "{":
             return self.past_group(i)
         if token == "extern" and self.tokens[i + 1] == "{":
-            return self.scope(i + 2, None, prefix)
+            return self.scope(i + 2, prefix)
         if token in ("namespace", "inline") and "namespace" in self.tokens[i:i + 2]:
             while self.tokens[i] not in ("{", ";", ""):
                 i += 1
-            return self.scope(i + 1, None, prefix) if self.tokens[i] == "{" else i + 1
+            return self.scope(i + 1, prefix) if self.tokens[i] == "{" else i + 1
         if token in ("using", "typedef", "static_assert", "concept", "template"):
-            return self.past_semicolon(i)[0]
+            return self.past_semicolon(i)
         if token == "friend":
-            return self.member(first, i, None, False, prefix)
+            return self.member(first, i, prefix)
         if token in ("class", "struct", "union", "enum"):
             body = self.body_of_type(i)
             if body is not None:
-                return self.type(i, body, inside, prefix)
-        return self.member(first, i, inside, private, prefix)
+                return self.type(i, body, prefix)
+        return self.member(first, i, prefix)
 
     def body_of_type(self, i):
         """Where the `{` or the `;` of the type declared at i is; None if another thing is declared there."""
@@ -141,7 +126,7 @@ class _reader:
             else:
                 return None
 
-    def type(self, i, body, inside, prefix):
+    def type(self, i, body, prefix):
         if self.tokens[body] == ";":
             return body + 1
         if self.tokens[i] == "enum":
@@ -149,14 +134,8 @@ class _reader:
         else:
             names = [token for token in self.tokens[i + 1:body] if re.match(r"[A-Za-z_]", token)]
             name = prefix + self.name_of_type(i, body) if names else prefix + "(unnamed)"
-            made = shape_of_class(name, self.lines[i])
-            made.private_by_default = self.tokens[i] == "class"
-            self.classes.append(made)
-            end = self.scope(body + 1, made, name + "::")
-        past, commas = self.past_semicolon(end)
-        if inside is not None and self.tokens[end] != ";":
-            inside.fields += 1 + commas
-        return past
+            end = self.scope(body + 1, name + "::")
+        return self.past_semicolon(end)
 
     def name_of_type(self, i, body):
         name = ""
@@ -172,7 +151,7 @@ class _reader:
             i += 1
         return name
 
-    def member(self, first, i, inside, private, prefix):
+    def member(self, first, i, prefix):
         """A function, or a variable: which, the first bracket or sign behind the name tells."""
         begin = i
         while self.tokens[i]:
@@ -181,18 +160,15 @@ class _reader:
                 while self.tokens[i] != "(":
                     i += 1
                 i += 2 * (self.tokens[i + 1] == ")" and self.tokens[i + 2] == "(")
-                return self.function(first, i, "operator", inside, private, prefix)
+                return self.function(first, i, "operator", prefix)
             if token == "<" and re.match(r"\w", before):
                 i = self.past_angles(i)
             elif token == "[[" or (token == "(" and before in _IN_FRONT):
                 i = self.past_group(i)
             elif token == "(" and self.tokens[i + 1] != "*":
-                return self.function(first, i, self.name_before(i, begin), inside, private, prefix)
+                return self.function(first, i, self.name_before(i, begin), prefix)
             elif token in ("=", "{", ";", ":", ",", "[", "("):
-                past, commas = self.past_semicolon(i)
-                if inside is not None and not {"static", "extern", "friend"} & set(self.tokens[first:i]):
-                    inside.fields += 1 + commas
-                return past
+                return self.past_semicolon(i)
             elif token == "}":
                 return i
             else:
@@ -208,23 +184,21 @@ class _reader:
             i -= 1
         return name
 
-    def function(self, first, i, name, inside, private, prefix):
+    def function(self, first, i, name, prefix):
         past = self.past_group(i)
         if name == "TEST_SUITE" and self.tokens[past] == "{":
-            return self.scope(past + 1, None, prefix)
+            return self.scope(past + 1, prefix)
         if name == "TEST_CASE":
             name = " ".join(self.text[self.at[i] + 1:self.at[past - 1]].split()).strip('"')
         i = past
         if self.tokens[i] not in _BEHIND_PARAMETERS:
             return i
-        if inside is not None and private:
-            inside.private_methods += 1
         while self.tokens[i] not in ("{", ";", "=", ":", ""):
             i = self.past_group(i) if self.tokens[i] in _OPEN else i + 1
         if self.tokens[i] == ":":
             i = self.past_initialisers(i + 1)
         if self.tokens[i] != "{":
-            return self.past_semicolon(i)[0]
+            return self.past_semicolon(i)
         end = self.past_group(i)
         self.functions.append(function(prefix + name, self.lines[first], self.lines[end - 1] - self.lines[first] + 1))
         return end
@@ -243,9 +217,9 @@ class _reader:
 
 
 def read(text):
-    """The classes and the functions of a file."""
+    """The functions of a file."""
     reader = _reader(text)
     i = 0
     while reader.tokens[i]:
-        i = reader.scope(i, None, "")
-    return reader.classes, reader.functions
+        i = reader.scope(i, "")
+    return reader.functions

@@ -1,206 +1,169 @@
-"""The table of rooms, held: framework/layers.txt against the sources, against CMake, and against what is documented.
+"""Holds the framework's sources, and the table in its documentation, to framework/layers.txt.
 
-- The sources include and name what their room may (tests/layering/check_layering.sh).
-- framework/src/<room>/CMakeLists.txt makes the room of its folder, links only what the room may include, links
-  each room that its sources include, itself or by way of another that it links, and no room that they don't. It
-  lists every source, or reads a .def of which each line stands for a pair of files; a header that it leaves out is
-  not installed, and only sources of the room include it.
-- The table allows nothing that no source takes, so that it is as narrow as it can be.
+- A module includes only the modules and libraries in its row, and only earlier modules, so there is no cycle.
+- A pure (sans-IO) module uses no clock, sleep, thread, socket or random device. Comments and literals do not count.
+- A row allows nothing that its module does not use.
 - The table in framework/docs/architecture.md has the same rows.
 """
 
 import os
 import re
-import subprocess
 import sys
 
 import source_tree
 
 TABLE = "framework/layers.txt"
 DOCUMENT = "framework/docs/architecture.md"
-HEAD = "| room | its subject | may include | libraries |"
-LINKS = {"CAF": "caf", "CapnProto": "capnp", "spdlog": "spdlog", "OpenSSL": "openssl", "xxHash": "xxhash",
-         "CLI11": "cli", "tomlplusplus": "toml", "nlohmann_json": "json", "tsl": "tsl",
-         "prometheus-cpp": "prometheus", "SQLite": "sqlite", "PostgreSQL": "postgres", "systemd": "systemd"}
-PRECOMPILED = {"caf", "capnp", "spdlog"}
-INCLUDES = [(r"caf/", "caf"), (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
-            (r"spdlog/|fmt/", "spdlog"), (r"openssl/", "openssl"), (r"xxh", "xxhash"), (r"CLI/", "cli"),
-            (r"tsl/", "tsl"),
-            (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"prometheus/", "prometheus"), (r"arpa/inet\.h$", "addresses"),
-            (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"), (r"systemd/", "systemd"),
-            (r"(sys|netinet|net|arpa|linux)/|\w+\.h$", "system")]
+HEADING = "| Module | Subject | May include | Libraries |"
+UMBRELLA_HEADER = "framework/include/troupe/troupe.hpp"
+
+# The first match gives the libraries, any of which allows an include.
+LIBRARY_INCLUDES = [
+    (r"caf/", "caf"), (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
+    (r"spdlog/|fmt/", "spdlog"), (r"CLI/", "cli"), (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"tsl/", "tsl"),
+    (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"),
+    (r"openssl/", "openssl"), (r"xxh(ash|3)\.h$", "xxhash"), (r"arpa/inet\.h$", "addresses system"),
+    (r"(sys|netinet|net|arpa|linux|bits)/|\w+\.h$", "system")]
+IO_HEADERS = set("thread mutex shared_mutex condition_variable future semaphore latch barrier stop_token iostream "
+                 "fstream ostream istream sstream filesystem random coroutine ctime csignal".split())
+# A pattern, what it is, and the library that allows it. Without a library, only pure modules must avoid it.
+RESTRICTED_NAMES = [
+    (r"(steady|system|high_resolution|utc|file)_clock|clock_gettime|gettimeofday|timespec_get"
+     r"|(?<![\w.>])time *\( *(0|NULL|nullptr|&)", "a clock", "clock"),
+    (r"sleep_for|sleep_until|usleep|nanosleep|(?<![\w.>])sleep *\(", "a sleep", None),
+    (r"std::(thread|jthread|async|mutex|atomic)\b|thread_local", "a thread", None),
+    (r"random_device|mt19937|\bs?rand *\(", "its own random source", None),
+    (r"(?<![\w.>])(socket|getaddrinfo|epoll_wait|recvmsg|sendmsg) *\(", "a socket", None),
+    (r"\bcaf::", "CAF", "caf"), (r"\b(capnp|kj)::", "Cap'n Proto", "capnp"), (r"\bspdlog::", "spdlog", "spdlog")]
+INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)')
+COMMENT_OR_LITERAL = re.compile(
+    r'''^\s*#\s*include[^\n]*|//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<![0-9a-fA-F])'(?:\\.|[^'\\\n])+\'''',
+    re.DOTALL | re.MULTILINE)
 
 
-class room:
-    def __init__(self, line, cells, above):
+class module:
+    def __init__(self, line, cells):
         self.line = line
-        self.name, kind, rooms, libraries, self.subject = cells
+        self.name, kind, dependencies, libraries, self.subject = cells
         self.pure = kind == "pure"
-        self.takes_all = rooms == "all"
-        self.rooms = list(reversed(above)) if self.takes_all else rooms.split()
-        self.libraries = libraries.split()
+        self.dependencies, self.libraries = dependencies.split(), libraries.split()
+        self.used = None  # the modules and libraries that its sources use; None if it has no sources
 
-    def row(self):
-        """As a row of the table in the documentation."""
+    def document_row(self):
         name = f"`{self.name}`{' *pure*' if self.pure else ''}"
-        rooms = "all above" if self.takes_all else " ".join(self.rooms) or "nothing"
-        return f"| {name} | {self.subject} | {rooms} | {' '.join(self.libraries) or 'none'} |"
+        return (f"| {name} | {self.subject} | {', '.join(self.dependencies) or 'nothing'} | "
+                f"{', '.join(self.libraries) or 'none'} |")
 
 
-def read_table(tree):
-    rooms = {}
-    for number, line in enumerate(tree.read(TABLE).splitlines(), 1):
-        if line.strip() and not line.startswith("#"):
-            cells = [cell.strip() for cell in line.split("|")]
-            rooms[cells[0]] = room(number, cells, list(rooms))
-    return rooms
+def read_table(path):
+    """Exits with status 2 if the table is invalid."""
+    def fail(problem):
+        print(f"{path}: {problem}")
+        sys.exit(2)
+
+    modules = {}
+    with open(path, encoding="utf-8") as file:
+        rows = [(number, line) for number, line in enumerate(file, 1) if line.strip() and not line.startswith("#")]
+    for number, line in rows:
+        cells = [cell.strip() for cell in line.split("|")]
+        if len(cells) != 5 or cells[1] not in ("", "pure"):
+            fail(f"line {number} must have five cells, and its kind must be 'pure' or empty")
+        added = module(number, cells)
+        for dependency in added.dependencies:
+            if dependency not in modules:
+                fail(f"{added.name} may include {dependency}, which is not above it")
+            if added.pure and not modules[dependency].pure:
+                fail(f"{added.name} is pure and may include {dependency}, which is not")
+        modules[added.name] = added
+    return modules
 
 
-def check_sources(tree, found):
-    checker = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/layering/check_layering.sh")
-    done = subprocess.run(["sh", checker, os.path.join(tree.root, "framework")], capture_output=True, text=True)
-    for line in (done.stdout + done.stderr).splitlines():
-        found.add("framework/" + line.split(": ", 1)[0], None, line.split(": ", 1)[-1])
-    if done.returncode > 1:
-        sys.exit(found.end(0, "room"))
+def module_of(include_path, modules):
+    """The name of the module of a path as it is included. For an unknown module, the name of the first folder."""
+    path = include_path.removeprefix("troupe/").removeprefix("detail/")
+    if "/" not in path:
+        return "api"
+    return max((name for name in modules if path.startswith(name + "/")), key=len, default=path.split("/")[0])
 
 
-def taken_by(tree, name, others):
-    """What the sources of a room include or name: rooms, libraries. `node` and `service` are classes, too."""
-    rooms, libraries = set(), set()
-    for path in tree.sources():
-        if not path.startswith(f"framework/src/{name}/"):
+def include_problem(owner, bracket, path, modules):
+    """Records the use, and returns why `owner` may not include `path`, or None."""
+    libraries = next((names.split() for pattern, names in LIBRARY_INCLUDES if re.match(pattern, path)), None)
+    if bracket == '"' and "/" not in path:
+        return "include it by its path below framework/src"
+    if bracket == '"' or (path.startswith("troupe/") and not libraries and path != "troupe/troupe.hpp"):
+        other = module_of(path, modules)
+        owner.used.add(other)
+        if other not in modules:
+            return f"there is no module {other}"
+        return None if other == owner.name or other in owner.dependencies else f"{owner.name} may not use {other}"
+    if re.fullmatch(r"\w+", path):
+        return f"{owner.name} is sans-IO" if owner.pure and path in IO_HEADERS else None
+    owner.used.update(libraries or [])
+    return None if set(libraries or []) & set(owner.libraries) else f"{owner.name} may not use it"
+
+
+def check_source(path, text, owner, modules, found):
+    code = COMMENT_OR_LITERAL.sub(lambda match: re.sub(r"[^\n]", " ", match.group(0)), text)
+    for number, (line, code_line) in enumerate(zip(text.splitlines(), code.splitlines()), 1):
+        if include := INCLUDE.match(line):
+            if problem := include_problem(owner, *include.groups(), modules):
+                found.add(path, number, f"includes {include.group(2)}: {problem}")
+        for pattern, what, library in RESTRICTED_NAMES:
+            if not re.search(pattern, code_line):
+                continue
+            owner.used.add(library)
+            if library not in owner.libraries if library else owner.pure:
+                found.add(path, number, f"uses {what}: {owner.name} {'is sans-IO' if owner.pure else 'may not use it'}")
+
+
+def check_sources(tree, modules, found):
+    for path in sorted(tree.sources()):
+        relative = re.sub(r"^framework/(src|include)/", "", path)
+        if relative == path or path == UMBRELLA_HEADER:
             continue
-        text = tree.read(path)
-        for include in re.findall(r"^\s*#\s*include\s*<([^>]+)>", text, re.MULTILINE):
-            parts = include.split("/")
-            if parts[0] == "troupe" and len(parts) > 2:
-                rooms.add(parts[1])
-            else:
-                libraries |= {library for expression, library in INCLUDES if re.match(expression, include)}
-        if re.search(r"\b\w+_clock::now|\bclock_gettime", text):
-            libraries.add("clock")
-        libraries |= {library for library in ("caf", "spdlog") if re.search(rf"\b{library}::", text)}
-        rooms |= set(re.findall(r"(?<![:\w])(\w+)::", source_tree.without_comments(text))) & others - {"node", "service"}
-    return rooms - {name}, libraries
-
-
-def linked_by(tree, path):
-    """What a room's CMakeLists.txt says: its name, the rooms and the libraries that it links, with their lines."""
-    name, rooms, libraries = None, {}, {}
-    for number, line in enumerate(tree.read(path).splitlines(), 1):
-        code = line.split("#", 1)[0]
-        made = re.search(r"troupe_add_room\(\s*(\w+)", code)
-        name = made.group(1) if made else name
-        for package, target in re.findall(r"\b(\w+)::([\w-]+)", code):
-            if package == "troupe":
-                (libraries if target == "idl" else rooms)[target] = number
-            elif package in LINKS:
-                libraries[LINKS[package]] = number
-    return name, rooms, libraries
-
-
-def reached(name, linked, seen):
-    """The rooms that come along with a room, by way of what it links."""
-    for other in linked.get(name, {}):
-        if other not in seen:
-            seen.add(other)
-            reached(other, linked, seen)
-    return seen
-
-
-def check_links(tree, rooms, found):
-    linked = {}
-    for name in rooms:
-        path = f"framework/src/{name}/CMakeLists.txt"
-        if path not in tree.paths:
+        name = module_of(relative, modules)
+        if name not in modules:
+            found.add(path, None, f"there is no module {name} in {TABLE}")
             continue
-        made, linked[name], libraries = linked_by(tree, path)
-        if made != name:
-            found.add(path, 1, f"makes the room {made}; troupe_add_room({name} is what belongs here")
-        for other, line in linked[name].items():
-            if other not in rooms[name].rooms:
-                found.add(path, line, f"links troupe::{other}, which {name} may not include; see {TABLE}")
-            elif other not in taken_by(tree, name, set(rooms))[0] and not rooms[name].takes_all:
-                found.add(path, line, f"links troupe::{other}, which no source of {name} includes or names; take it out")
-        # A shared precompiled header is taken only by those who link what it was made with.
-        allowed = set(rooms[name].libraries) | (PRECOMPILED if "PRECOMPILED" in tree.read(path) else set())
-        for library, line in libraries.items():
-            if library not in allowed:
-                found.add(path, line, f"links {library}, which {name} may not include; see {TABLE}")
-    for name in linked:
-        for other in sorted(taken_by(tree, name, set(rooms))[0] & set(rooms) - reached(name, linked, set())):
-            found.add(f"framework/src/{name}/CMakeLists.txt", None,
-                      f"{name} takes {other} and does not link it; add troupe::{other} to LINKS")
+        modules[name].used = modules[name].used or set()
+        check_source(path, tree.read(path), modules[name], modules, found)
 
 
-def check_listing(tree, rooms, found):
-    listed, included_by = {}, {}
-    for name in rooms:
-        listing = f"framework/src/{name}/CMakeLists.txt"
-        if listing in tree.paths:
-            text = tree.read(listing)
-            files = re.findall(r"[\w/]+\.[ch]pp", text)
-            for table in re.findall(r"file\(STRINGS (\w+\.def) ", text):
-                pairs = re.findall(r"^\w+\((\w+)\)", tree.read(f"framework/src/{name}/{table}"), re.MULTILINE)
-                files += [one + ending for one in pairs for ending in (".hpp", ".cpp")]
-            listed.update({f"framework/src/{name}/{file}": True for file in files})
-    for path in tree.sources():
-        if path.startswith("framework/src/"):
-            for include in re.findall(r"^#include <(troupe/[^>]+)>", tree.read(path), re.MULTILINE):
-                included_by.setdefault("framework/" + include, []).append(path)
-    for path in tree.sources():
-        folder = "/".join(path.split("/")[:3])
-        if not path.startswith("framework/src/") or path in listed or f"{folder}/CMakeLists.txt" not in tree.paths:
-            continue
-        if path.endswith(".cpp"):
-            found.add(path, None, f"is not in {folder}/CMakeLists.txt; list it there, or take it out")
-        for other in included_by.get(path, []):
-            if not other.startswith(folder + "/") or other in listed and other.endswith(".hpp"):
-                found.add(path, None, f"is not installed, and {other} includes it; list it in {folder}/CMakeLists.txt")
+def check_unused(modules, found):
+    for row in modules.values():
+        for allowed in row.dependencies + row.libraries:
+            if row.used is not None and allowed not in row.used:
+                found.add(TABLE, row.line, f"{row.name} may use {allowed} but does not; remove it")
 
 
-def check_narrowness(tree, rooms, found):
-    standing = {name for name in rooms if any(path.startswith(f"framework/src/{name}/") for path in tree.paths)}
-    for name in sorted(standing, key=list(rooms).index):
-        if rooms[name].takes_all:
-            continue
-        others, libraries = taken_by(tree, name, set(rooms))
-        for other in rooms[name].rooms:
-            if other in standing and other not in others:
-                found.add(TABLE, rooms[name].line, f"{name} may include {other}, and does not; take it out")
-        for library in rooms[name].libraries:
-            if library not in libraries:
-                found.add(TABLE, rooms[name].line, f"{name} may include {library}, and does not; take it out")
-
-
-def check_document(tree, rooms, found):
-    if DOCUMENT not in tree.paths:
-        return
+def check_document(tree, modules, found):
     lines = tree.read(DOCUMENT).splitlines()
-    if HEAD not in lines:
-        found.add(DOCUMENT, None, f"has no table of rooms; it opens with `{HEAD}`")
+    if HEADING not in lines:
+        found.add(DOCUMENT, None, f"has no table of modules; it begins with `{HEADING}`")
         return
-    first = lines.index(HEAD) + 2
-    wanted = [one.row() for one in rooms.values()]
-    for at, row in enumerate(wanted, first):
-        if at >= len(lines) or lines[at] != row:
-            found.add(DOCUMENT, at + 1, f"differs from {TABLE}; the row is: {row}")
+    first = lines.index(HEADING) + 2
+    for index, row in enumerate(modules.values(), first):
+        if lines[index:index + 1] != [row.document_row()]:
+            found.add(DOCUMENT, index + 1, f"differs from {TABLE}; the row is: {row.document_row()}")
             return
-    if lines[first + len(wanted):][:1] and lines[first + len(wanted)].startswith("|"):
-        found.add(DOCUMENT, first + len(wanted) + 1, f"a row that is not in {TABLE}; take it out")
+    end = first + len(modules)
+    if lines[end:] and lines[end].startswith("|"):
+        found.add(DOCUMENT, end + 1, f"this row is not in {TABLE}; remove it")
 
 
 def main():
-    tree = source_tree.source_tree(source_tree.arguments(__doc__, files=False).parse_args().root)
-    found = source_tree.findings("rooms")
-    check_sources(tree, found)
-    rooms = read_table(tree)
-    check_links(tree, rooms, found)
-    check_listing(tree, rooms, found)
-    check_narrowness(tree, rooms, found)
-    check_document(tree, rooms, found)
-    sys.exit(found.end(len(rooms), "room"))
+    parser = source_tree.arguments(__doc__, files=False)
+    parser.add_argument("--table", help="check only the sources, against this table")
+    options = parser.parse_args()
+    tree = source_tree.source_tree(options.root)
+    modules = read_table(options.table or os.path.join(tree.root, TABLE))
+    found = source_tree.findings("layers")
+    check_sources(tree, modules, found)
+    if not options.table:
+        check_unused(modules, found)
+        check_document(tree, modules, found)
+    sys.exit(found.end(len(modules), "module") if not options.table else found.end(len(tree.sources()), "file"))
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
   by its last parts (`troupe/balancing/score.hpp`, `score.hpp`).
 - An identifier in backticks, and a word with underscores in a comment without them, occurs in the code: in C++,
   schemas, CMake, scripts or scenarios, their literals too, as options and counters have names; comments don't count.
-  Of `room::name` the first part is a namespace or a type.
+  Of `a::name` the first part is a namespace or a type.
 
 Names of the standard library and of CAF, KJ and the like are not looked up. Left out are the changelog, which
 speaks of the past, and what stands in tools/checks/names_exceptions.txt: one name a row, and why.
@@ -20,7 +20,7 @@ import source_tree
 EXCEPTIONS = "tools/checks/names_exceptions.txt"
 HISTORY = {"framework/docs/changelog.md", EXCEPTIONS, "LICENSE"}
 OUTSIDE = {"std", "caf", "kj", "capnp", "doctest", "Catch", "CLI", "toml", "spdlog", "fmt", "nlohmann", "tsl"}
-OUTSIDE |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "systemd", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake's targets
+OUTSIDE |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake's targets
 
 EXTENSIONS = "hpp|cpp|def|capnp|md|sh|bash|toml|cmake|txt|py|in"
 PATH = re.compile(rf"(?<![\w/.<>${{@*-])(?:\./)?((?:[\w.*-]+/)*[\w*-]+\.(?:{EXTENSIONS})|"

@@ -1,8 +1,8 @@
-"""The porch: what is written as a user writes it includes nothing of the framework but its public interface.
+"""Checks the boundary of the public API, framework/include/troupe.
 
-- Sources of examples/ and of tests/end_to_end/package/outside include <troupe/troupe.hpp>, the two headers for tests and generated
-  ones, nothing else of troupe/.
-- Each header that framework/include/troupe/troupe.hpp names is there.
+- A public header includes only public headers, and nothing of CAF, OpenSSL or KJ's asynchronous library.
+- The examples and the package test's project include only <troupe/troupe.hpp>, the two headers for tests, and
+  generated headers.
 """
 
 import re
@@ -10,31 +10,43 @@ import sys
 
 import source_tree
 
-PORCH = "framework/include/troupe/troupe.hpp"
+PUBLIC_ROOT = "framework/include/"
 USERS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
-INCLUDE = re.compile(r"^\s*#\s*include\s*<(troupe/[^>]+)>")
-PUBLIC = re.compile(r"^troupe/(troupe\.hpp|testing/(cluster|simulate)\.hpp|\w+\.troupe\.hpp|\w+\.capnp\.h)$")
+INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
+GENERATED = re.compile(r"troupe/\w+\.(troupe\.hpp|capnp\.h)$")
+ENTRY_POINTS = re.compile(r"troupe/(troupe|testing/cluster|testing/simulate)\.hpp$")
+PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
+
+
+def problem_in_public_header(bracket, header, paths):
+    if PRIVATE_LIBRARIES.match(header):
+        return "which applications must not need; declare what you use, or move the code to a source file"
+    if bracket == '"' or (header.startswith("troupe/") and PUBLIC_ROOT + header not in paths):
+        return f"which is not in {PUBLIC_ROOT}; a public header may include only public headers"
+    return None
+
+
+def problem_in_application(header):
+    if header.startswith("troupe/") and not ENTRY_POINTS.match(header):
+        return "which applications do not include directly; include <troupe/troupe.hpp>"
+    return None
 
 
 def main():
-    parser = source_tree.arguments(__doc__)
-    options = parser.parse_args()
-    tree = source_tree.source_tree(options.root)
-    found = source_tree.findings("porch")
-    paths = [path for path in tree.sources() if USERS.match(path)] + [PORCH]
-    there = set(tree.paths)
-    for path in paths:
+    tree = source_tree.source_tree(source_tree.arguments(__doc__).parse_args().root)
+    found = source_tree.findings("public_api")
+    checked = [path for path in tree.sources() if USERS.match(path) or path.startswith(PUBLIC_ROOT)]
+    paths = set(tree.paths)
+    for path in checked:
         for number, line in enumerate(tree.read(path).splitlines(), 1):
             include = INCLUDE.match(line)
-            if not include:
+            if not include or GENERATED.match(include.group(2)):
                 continue
-            header = include.group(1)
-            if path == PORCH:
-                if "framework/" + header not in there:
-                    found.add(path, number, f"names <{header}>, which is not there; name what took its place")
-            elif not PUBLIC.match(header):
-                found.add(path, number, f"includes <{header}>, which is internal; include <troupe/troupe.hpp>")
-    sys.exit(found.end(len(paths), "file"))
+            bracket, header = include.groups()
+            problem = problem_in_application(header) if USERS.match(path) else problem_in_public_header(bracket, header, paths)
+            if problem:
+                found.add(path, number, f"includes {header}, {problem}")
+    sys.exit(found.end(len(checked), "file"))
 
 
 if __name__ == "__main__":

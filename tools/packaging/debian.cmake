@@ -17,7 +17,10 @@ string(TIMESTAMP now "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE "${made}/changelog" "troupe (${PROJECT_VERSION}) unstable; urgency=medium\n\n"
   "  * What has changed is told by: troupe docs changelog\n\n -- ${CPACK_PACKAGE_CONTACT}  ${now}\n")
 execute_process(COMMAND gzip -9nf "${made}/changelog" COMMAND_ERROR_IS_FATAL ANY)
-file(WRITE "${made}/shlibs" "libtroupe ${soversion} ${library}\n")
+get_property(libraries GLOBAL PROPERTY TROUPE_COMPONENTS)
+list(TRANSFORM libraries REPLACE ".+" "libtroupe_\\0 ${soversion} ${library}\n")
+list(TRANSFORM libraries REPLACE "libtroupe_troupe" "libtroupe")
+file(WRITE "${made}/shlibs" ${libraries})
 file(WRITE "${made}/triggers" "activate-noawait ldconfig\n")
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA "${made}/shlibs" "${made}/triggers")
 
@@ -34,10 +37,10 @@ function(troupe_add_package component name section description depends)
 endfunction()
 
 troupe_add_package(runtime libtroupe${soversion} libs
-  "The shared library that services and their clients run on." "")
+  "The shared libraries that services and their clients run on." "")
 troupe_add_package(development libtroupe-dev libdevel
   "Headers, the schema compiler's plugin, and files for CMake and pkg-config."
-  "${library}, libcaf-dev (>= 0.17.6), capnproto, libcapnp-dev (>= 0.9.2), libspdlog-dev, libssl-dev, pkgconf, zlib1g-dev")
+  "${library}, capnproto, libcapnp-dev (>= 0.9.2), libspdlog-dev, libssl-dev, pkgconf, zlib1g-dev")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++, cmake, make")
 troupe_add_package(command troupe net
   "The command that runs, inspects and calls clusters, with the HTTP gateway." "")

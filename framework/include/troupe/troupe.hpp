@@ -1,11 +1,9 @@
-// Troupe's public interface, whole: what an application includes.
+// Troupe's public API. An application includes only this header:
 //
 //   #include <troupe/troupe.hpp>
 //
-// What is named here, and what capnpc-troupe generates, is public: it is documented, and from 1.0 on it
-// changes with a major version only. Every other header of the framework is internal, may change with any
-// release, and lies beside these only because templates and inline functions need it.
-// framework/docs/glossary.md has the words.
+// The headers in this folder and the generated code are public; from 1.0 on they change incompatibly only
+// with a major version. The headers in detail/ exist because templates need them, and may change in any release.
 #pragma once
 
 // Values: results and errors, durations, identities and addresses, hashes of keys.

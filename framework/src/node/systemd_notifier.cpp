@@ -20,7 +20,7 @@ std::string_view environment_variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
-/// Sends one datagram to NOTIFY_SOCKET, as described in sd_notify(3). A failure is ignored: systemd then acts on
+/// Sends one datagram to NOTIFY_SOCKET, by systemd's notification protocol. A failure is ignored: systemd then acts on
 /// its own timeout, and reports that.
 void send_notification(std::string_view message) {
   const auto path = environment_variable("NOTIFY_SOCKET");

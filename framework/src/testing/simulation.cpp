@@ -8,6 +8,7 @@
 #include "testing/crash_handler.hpp"
 #include "testing/simulated_kernel.hpp"
 #include <troupe/testing/simulation.hpp>
+#include <spdlog/fmt/ranges.h>
 
 namespace troupe::testing {
 

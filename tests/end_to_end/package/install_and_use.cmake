@@ -46,6 +46,19 @@ function(build_and_use name compiler kind)
 endfunction()
 
 step("${prefix}/${libdir}/troupe/examples/hello/hello_greeter" --help)  # it finds the library
+execute_process(COMMAND ldd "${prefix}/${libdir}/troupe/examples/hello/hello_greeter" OUTPUT_VARIABLE loaded
+  COMMAND_ERROR_IS_FATAL ANY)
+if(loaded MATCHES "lib(pq|sqlite|krb5|gssapi|ldap|systemd)")
+  message(FATAL_ERROR "the hello service loads a library that it does not use:\n${loaded}")
+endif()
+
+# A program that lacks a component says which one to link.
+execute_process(COMMAND "${prefix}/${libdir}/troupe/examples/shop/shop_cart" --metrics 127.0.0.1:0
+  TIMEOUT 10 RESULT_VARIABLE status ERROR_VARIABLE complaint)
+if(NOT status EQUAL 1 OR NOT complaint MATCHES "link it with troupe::gateway")
+  message(FATAL_ERROR "a program without the gateway exited with ${status}: ${complaint}")
+endif()
+
 build_and_use("debug" "${compiler}" Debug)
 find_program(clang clang++)
 if(clang AND NOT flags AND NOT clang STREQUAL compiler)

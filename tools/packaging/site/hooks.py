@@ -10,7 +10,7 @@ from pathlib import Path
 from mkdocs.structure.files import File
 
 HERE = Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
+ROOT = HERE.parents[2]
 DOCS = ROOT / "framework/docs"
 LINK = re.compile(r"(?<=\]\()[\w./@-]+(?=[#)])")
 API = "reference/annotated.html"

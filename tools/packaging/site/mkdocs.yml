@@ -1,6 +1,6 @@
 site_name: Troupe
-docs_dir: ../../framework/docs
-site_dir: ../../build/site
+docs_dir: ../../../framework/docs
+site_dir: ../../../build/site
 use_directory_urls: false  # so that it can be read from a disk
 theme: {name: readthedocs, highlightjs: false}
 extra_css: [site.css]

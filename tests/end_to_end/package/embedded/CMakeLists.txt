@@ -12,5 +12,6 @@ FetchContent_Declare(troupe SOURCE_DIR "${troupe}")
 FetchContent_MakeAvailable(troupe)
 
 add_library(own SHARED own.cpp)
-target_link_libraries(own PRIVATE troupe::base)
+# An application links troupe::troupe. This test links only the smallest module, so that it builds quickly.
+target_link_libraries(own PRIVATE troupe_base)
 install(TARGETS own)

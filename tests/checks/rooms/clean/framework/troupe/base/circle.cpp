@@ -1,1 +1,0 @@
-#include <troupe/base/circle.hpp>

@@ -1,1 +1,0 @@
-troupe_add_room(base HEADERS ids.hpp)

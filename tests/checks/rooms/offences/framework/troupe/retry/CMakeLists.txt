@@ -1,2 +1,0 @@
-troupe_add_room(retries HEADERS budget.hpp
-  LINKS troupe::base)

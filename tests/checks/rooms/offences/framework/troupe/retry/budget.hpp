@@ -1,3 +1,0 @@
-#pragma once
-
-#include <troupe/base/ids.hpp>

@@ -1,6 +1,0 @@
-#pragma once
-
-#include <caf/all.hpp>
-#include <capnp/message.h>
-
-#include <troupe/wire/forgotten.hpp>

@@ -1,1 +1,0 @@
-#include <troupe/wire/forgotten.hpp>

@@ -1,0 +1,8 @@
+#pragma once
+
+#include <caf/actor.hpp>
+
+#include "router/channel.hpp"
+#include "security/key.hpp"
+#include "router/core/router.hpp"
+#include "server/server.hpp"

@@ -1,0 +1,6 @@
+#pragma once
+
+#include "balancing/policy.hpp"
+#include "membership/swim/core.hpp"
+#include "nowhere/file.hpp"
+#include "router/retry/safety.hpp"

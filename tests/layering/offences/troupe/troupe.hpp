@@ -1,3 +1,0 @@
-#pragma once
-#include <troupe/node/node.hpp>
-#include <troupe/service/task.hpp>
