@@ -53,8 +53,8 @@ task<> dawdle(world_fixture& in, duration time) {
   co_await ask<bool>([&](auto over) { in.after(time, [over] { over(true); }); });
 }
 
-struct keeper_fixture : diary, world_fixture {
-  explicit keeper_fixture(sharding::options settings = {}, std::size_t count = 1)
+struct manager_fixture : diary, world_fixture {
+  explicit manager_fixture(sharding::options settings = {}, std::size_t count = 1)
       : world_fixture(count, settings, actor_class::of<watched_cell>(static_cast<diary*>(this))) {
     start_all();
   }
@@ -91,7 +91,7 @@ struct keeper_fixture : diary, world_fixture {
 // --- Turns and state -----------------------------------------------------------------------------------
 
 TEST_CASE("calls of one key come one after the other, and too many of them cost other keys nothing") {
-  keeper_fixture it({.waiting_max = 50});
+  manager_fixture it({.waiting_max = 50});
   int refused = 0;
   for (int i = 0; i < 60; ++i)
     it.call(it.owner(), 1, increment, [&](const auto& how) { refused += how.index() == 1; });
@@ -105,7 +105,7 @@ TEST_CASE("calls of one key come one after the other, and too many of them cost 
 }
 
 TEST_CASE("a key with twice the calls that it can answer goes on answering in time, and executes no others") {
-  keeper_fixture it;
+  manager_fixture it;
   int in_time = 0, late = 0;
   for (int i = 0; i < 400; ++i, it.pass(250ms))
     it.call(
@@ -118,7 +118,7 @@ TEST_CASE("a key with twice the calls that it can answer goes on answering in ti
 }
 
 TEST_CASE("the log tells of a turn that hangs, of a minority, and of another cluster's store") {
-  keeper_fixture it({}, 3);
+  manager_fixture it({}, 3);
   for (int i = 0; i < 2; ++i, it.pass(11s))
     it.call(
         it.owner(), 1, [&](auto&) { return dawdle(it, 1h); }, [](const auto&) {});
@@ -135,7 +135,7 @@ TEST_CASE("the log tells of a turn that hangs, of a minority, and of another clu
 }
 
 TEST_CASE("a handler that catches the failure of its save gives no answer all the same") {
-  keeper_fixture it;
+  manager_fixture it;
   it.value();
   it.owner().store_loss = 1;
   const auto careless = [](activation& actor) -> task<> {
@@ -149,7 +149,7 @@ TEST_CASE("a handler that catches the failure of its save gives no answer all th
 }
 
 TEST_CASE("a second save that was made of the same state is refused") {
-  keeper_fixture it;
+  manager_fixture it;
   const auto hasty = [](activation& actor) -> task<> {
     auto first = increment(actor), second = increment(actor);
     co_await std::move(first);
@@ -161,7 +161,7 @@ TEST_CASE("a second save that was made of the same state is refused") {
 
 TEST_CASE("without its store an owner goes on reading, but with leases it is not sure to own") {
   for (const auto promised : {consistency::fence, consistency::lease}) {
-    keeper_fixture it({.consistency = promised});
+    manager_fixture it({.consistency = promised});
     it.value();
     it.machines[0].store_loss = 1;
     it.pass(2s);
@@ -171,7 +171,7 @@ TEST_CASE("without its store an owner goes on reading, but with leases it is not
 }
 
 TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {
-  keeper_fixture it({.consistency = consistency::lease}, 3);
+  manager_fixture it({.consistency = consistency::lease}, 3);
   it.pass(10s);
   auto& dying = it.machines[&it.owner() == &it.machines[0] ? 1 : 0];
   it.kill(dying);
@@ -184,7 +184,7 @@ TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the 
 }
 
 TEST_CASE("an actor that fails to activate, or asks for it, is made anew, and no other is") {
-  keeper_fixture it;
+  manager_fixture it;
   it.value(2);
   it.failing = {"+1"};
   CHECK(it.run(increment) == "+1 fails");
@@ -195,7 +195,7 @@ TEST_CASE("an actor that fails to activate, or asks for it, is made anew, and no
 }
 
 TEST_CASE("a later schema reads an earlier state, and an earlier one keeps what it does not know") {
-  keeper_fixture it;
+  manager_fixture it;
   using later = state<cells::LaterCellState>;
   it.run(increment);
   it.restart();
@@ -215,7 +215,7 @@ TEST_CASE("a later schema reads an earlier state, and an earlier one keeps what 
 }
 
 TEST_CASE("a state that is too large is not saved, and a row that is damaged or of another struct not used") {
-  keeper_fixture it;
+  manager_fixture it;
   CHECK(it.run([](activation& actor) {
             return state<cells::LaterCellState>(actor).save([](auto next) { next.initNote(17 << 20); });
           }).ends_with("share it among several actors"));
@@ -235,7 +235,7 @@ TEST_CASE("a state that is too large is not saved, and a row that is damaged or 
 // --- Leaving -------------------------------------------------------------------------------------------
 
 TEST_CASE("an idle actor leaves with its timers, and comes back with its state") {
-  keeper_fixture it({.idle = 10500ms});
+  manager_fixture it({.idle = 10500ms});
   it.run([](activation& actor) { return actor.set_timer("tick", {{1s, 1s}}), increment(actor); });
   for (int i = 0; i < 10; ++i) it.value(2), it.pass(3s);
   CHECK(it.times("tick") == 10);
@@ -247,7 +247,7 @@ TEST_CASE("an idle actor leaves with its timers, and comes back with its state")
 TEST_CASE("where there are too many, or they take too much, the idlest leave") {
   for (const sharding::options& bound :
        {sharding::options{.live_max = 20}, sharding::options{.bytes_max = 10'000}}) {
-    keeper_fixture it(bound);
+    manager_fixture it(bound);
     for (std::uint32_t key = 2; key < 200; ++key) it.value(key), it.value(1);
     it.pass(100ms);
     CHECK((it.owner().counted.live >= 15 && it.owner().counted.live <= 25));
@@ -256,7 +256,7 @@ TEST_CASE("where there are too many, or they take too much, the idlest leave") {
 }
 
 TEST_CASE("among thousands, too, one that is called stays when there are too many") {
-  keeper_fixture it({.live_max = 5000});
+  manager_fixture it({.live_max = 5000});
   for (std::uint32_t key = 2; key < 12'000; ++key) {
     it.call(
         it.owner(key), key, [](auto&) { return nothing(); }, [](const auto&) {});
@@ -268,7 +268,7 @@ TEST_CASE("among thousands, too, one that is called stays when there are too man
 }
 
 TEST_CASE("an owner that drains finishes the turn, lets the actor save, and sends those who wait on") {
-  keeper_fixture it({}, 2);
+  manager_fixture it({}, 2);
   it.saves_at_its_end = true;
   auto& former = it.owner();
   former.store_delay = 20ms;
@@ -287,7 +287,7 @@ TEST_CASE("an owner that drains finishes the turn, lets the actor save, and send
 }
 
 TEST_CASE("an owner drains though its actors always have long turns, and its store is far away") {
-  keeper_fixture it({}, 2);
+  manager_fixture it({}, 2);
   auto& former = it.owner();
   former.store_delay = 30ms;
   for (const std::uint32_t key : {1u, 1 + world_fixture::shards}) {
@@ -299,13 +299,13 @@ TEST_CASE("an owner drains though its actors always have long turns, and its sto
   }
   it.drain(former, [] {});
   it.pass(4s);
-  CHECK(former.keeper == nullptr);
+  CHECK(former.manager == nullptr);
 }
 
 TEST_CASE(
     "an owner that was evicted sends those who wait on at once, and its successor has all that it answered") {
   for (duration delay = 0s; delay < 200ms; delay += 20ms) {
-    keeper_fixture it({}, 2);
+    manager_fixture it({}, 2);
     auto &former = it.owner(), &next = it.machines[2 - former.id.value];
     int sent_on = 0;
     for (int i = 0; i < 5; ++i)
@@ -325,7 +325,7 @@ TEST_CASE(
 }
 
 TEST_CASE("an owner drains though one of its actors is always waiting for another of the same shard") {
-  keeper_fixture it({}, 2);
+  manager_fixture it({}, 2);
   auto& former = it.owner();
   bool is_busy_too = false;
   SUBCASE("which is idle, without a context") {}
@@ -350,13 +350,13 @@ TEST_CASE("an owner drains though one of its actors is always waiting for anothe
           former, 1 + world_fixture::shards, [&](auto&) { return dawdle(it, 50ms); }, [](const auto&) {});
     if (i == 80) it.drain(former, [] {});
   }
-  CHECK(former.keeper == nullptr);
+  CHECK(former.manager == nullptr);
 }
 
 // --- Alarms --------------------------------------------------------------------------------------------
 
 TEST_CASE("a reminder fires on time, once, at whoever owns its key by then") {
-  keeper_fixture it({.idle = 1s}, 2);
+  manager_fixture it({.idle = 1s}, 2);
   it.remind("due", {{1min}});
   it.remind("cancelled", {{1min}});
   it.remind("cancelled", {});
@@ -372,7 +372,7 @@ TEST_CASE("a reminder fires on time, once, at whoever owns its key by then") {
 }
 
 TEST_CASE("reminders that were missed fire as each says") {
-  keeper_fixture it;
+  manager_fixture it;
   it.remind("once", {{1min, 1min}});
   it.remind("each", {{1min, 1min, missed::each}});
   it.remind("skip", {{1min, 1min, missed::skip}});
@@ -383,7 +383,7 @@ TEST_CASE("reminders that were missed fire as each says") {
 }
 
 TEST_CASE("a reminder that throws is tried again ever more seldom, and holds no other up") {
-  keeper_fixture it;
+  manager_fixture it;
   it.failing = {"bad"};
   it.remind("bad", {{1s}});
   for (std::uint32_t key = 1; key <= 1000; ++key) it.remind("good", {{5s}}, key);
@@ -395,7 +395,7 @@ TEST_CASE("a reminder that throws is tried again ever more seldom, and holds no 
 }
 
 TEST_CASE("a handler that throws sets no reminder, and what one spawns is a later turn") {
-  keeper_fixture it;
+  manager_fixture it;
   it.run([](activation& actor) -> task<> {
     actor.set_reminder("never", {{1s}});
     throw std::runtime_error("no");
@@ -410,7 +410,7 @@ TEST_CASE("a handler that throws sets no reminder, and what one spawns is a late
 }
 
 TEST_CASE("a reminder that each activation sets is neither put off by that, nor lost with the first call") {
-  keeper_fixture it({.idle = 5s});
+  manager_fixture it({.idle = 5s});
   it.reminds_itself = true;
   it.run([](auto&) -> task<> { throw std::runtime_error("no"); });
   it.pass(190s);

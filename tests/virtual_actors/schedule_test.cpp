@@ -80,7 +80,7 @@ class random_schedule {
     for (; time > 0s; time -= 10ms) {
       const auto pair = (gossiped_ += 27) % (nodes * nodes), who = pair / nodes, of = pair % nodes;
       const auto& other = world_.machines[of];
-      const bool is_heard = other.keeper && world_.now >= other.frozen_until && is_[who].side == is_[of].side;
+      const bool is_heard = other.manager && world_.now >= other.frozen_until && is_[who].side == is_[of].side;
       const auto silent = is_[of].has_left              ? presence::left
                           : world_.random.below(2) == 0 ? presence::suspect
                                                         : presence::dead;
@@ -97,7 +97,7 @@ class random_schedule {
     const auto end = [this, at, &it] {
       is_[at] = {};
       it.store_loss = 0, it.store_delay = 1ms;
-      if (!it.keeper) world_.start(it);
+      if (!it.manager) world_.start(it);
     };
     switch (random.below(8)) {
       case 0:

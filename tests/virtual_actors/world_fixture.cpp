@@ -96,7 +96,7 @@ void world_fixture::start(machine& it) {
   };
   in.ask_view = [&it](const auto& told) { told(it.seen); };
   in.complain = [this](const std::string& what) { complaints.push_back(what); };
-  it.keeper =
+  it.manager =
       std::make_unique<virtual_actors::activation_manager>(in, [&it](const auto& counted) { it.counted = counted; });
 }
 
@@ -108,15 +108,15 @@ void world_fixture::start_all() {
 }
 
 void world_fixture::kill(machine& it) {
-  if (!it.keeper) return;
+  if (!it.manager) return;
   const runtime::run_queue::scope here(it.turns);
   it.turns->items().close();
-  it.keeper.reset();
+  it.manager.reset();
 }
 
 void world_fixture::drain(machine& it, std::function<void()> ended) {
   const auto end = [this, &it, ended = std::move(ended)] { kill(it), ended(); };
-  it.turns->post([this, &it, end] { it.keeper->leave([this, end] { after(0s, end); }); });
+  it.turns->post([this, &it, end] { it.manager->leave([this, end] { after(0s, end); }); });
 }
 
 void world_fixture::tell(machine& whom, const machine& of, sharding::presence is) {
@@ -148,14 +148,14 @@ void world_fixture::call(machine& at, std::uint32_t key, work what, std::functio
       std::move(what),   [deadline = clock_of(at) + 10s](time_point until) { return until < deadline; },
       &usual_,           awaited_since};
   at.turns->post(
-      [&at, made, told = std::move(told)] { at.keeper->start(take_and_tell(*at.keeper, made, told)); });
+      [&at, made, told = std::move(told)] { at.manager->start(take_and_tell(*at.manager, made, told)); });
 }
 
 std::vector<world_fixture::machine*> world_fixture::owners_of(std::uint32_t key) {
   std::vector<machine*> all;
   for (auto& each : machines)
-    if (each.keeper &&
-        each.keeper->tenure().standing_of(key % shards, clock_of(each)) == sharding::shard_status::serving)
+    if (each.manager &&
+        each.manager->leases().standing_of(key % shards, clock_of(each)) == sharding::shard_status::serving)
       all.push_back(&each);
   return all;
 }

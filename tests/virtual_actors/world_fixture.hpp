@@ -1,4 +1,4 @@
-// Real keepers in virtual time. Each has its own clocks, its own view, and its own way to one store, on which
+// Real activation managers in virtual time. Each has its own clocks, its own view, and its own way to one store, on which
 // questions and answers are late, overtake each other, or are lost.
 #pragma once
 
@@ -24,7 +24,7 @@ class world_fixture {
     node_id id;
     epoch life;
     std::shared_ptr<runtime::run_queue> turns;
-    std::unique_ptr<virtual_actors::activation_manager> keeper;  // null: it is down
+    std::unique_ptr<virtual_actors::activation_manager> manager;  // null: it is down
     virtual_actors::totals counted;
     sharding::membership_snapshot seen;
     double clock_rate = 1;  // REQUIRES of a change: it is down

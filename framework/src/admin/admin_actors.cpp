@@ -17,7 +17,7 @@ task<> pass_on(task<Answer> asked, Take take) {
   take(co_await std::move(asked));
 }
 
-/// What `question` gives in the turns of a service's keeper. Throws application_error.
+/// Runs `question` on a service's activation manager and returns its result. Throws application_error.
 template <class Answer>
 task<Answer> ask_activation_manager(managed_node& of, capnp::Text::Reader service,
                         const std::function<task<Answer>(activation_manager&)>& question) {
@@ -75,7 +75,7 @@ task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsRe
   audit(ctx, "actors");
   const std::function question = [interface = of_.interface_of(wire::view_of(params.getService())),
                                   most = params.getMost()](activation_manager& there) {
-    return take_census(there, *interface, most);
+    return collect_activation_stats(there, *interface, most);
   };
   const auto found = co_await ask_activation_manager(of_, params.getService(), question);
   write_actors(results.initBusiest(static_cast<capnp::uint>(found.busiest.size())), found.busiest);

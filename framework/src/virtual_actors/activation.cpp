@@ -12,7 +12,7 @@ activation::activation(const runtime_context& in, totals& counted, actor_key key
 
 activation::~activation() {
   // Tasks refer to the object, and that to all the rest.
-  if (seldom_) seldom_->spawned.clear();
+  if (cold_) cold_->spawned.clear();
   object_.reset();
 }
 
@@ -22,9 +22,9 @@ void activation::end(std::string why) {
   if (!ending_) ending_ = std::make_unique<std::string>(std::move(why));
 }
 
-activation::extras& activation::seldom() {
-  if (!seldom_) seldom_ = std::make_unique<extras>();
-  return *seldom_;
+activation::extras& activation::cold_fields() {
+  if (!cold_) cold_ = std::make_unique<extras>();
+  return *cold_;
 }
 
 void activation::require_turn(const char* what) const {
@@ -46,7 +46,7 @@ task<result<void>> activation::load() {
     co_return error{code::unavailable, "a later owner has saved it"};
   record_ = std::move(*read);
   version_ = found->version;
-  if (found->due != 0) seldom().reminders = record_.reminders();
+  if (found->due != 0) cold_fields().reminders = record_.reminders();
   co_return record_.check_type(*in_.actors.state);
 }
 
@@ -67,10 +67,10 @@ task<> activation::save(const std::function<void(capnp::AnyPointer::Builder)>& c
   root.setTerm(term_);
   root.setSavedAt(in_.wall());
   root.setSchemaId(in_.actors.state->getProto().getId());
-  if (seldom_) write(root, seldom_->reminders);
+  if (cold_) write(root, cold_->reminders);
   auto next = actor_record::of(draft);
   if (!next) throw application_error(next.error().code, name() + ": " + next.error().text);
-  if (seldom_) seldom_->reminders_changed = false;
+  if (cold_) cold_->reminders_changed = false;
   return commit(std::move(*next), version_);
 }
 
@@ -97,17 +97,17 @@ void activation::end_turn() {
   if (is_saving_) end("a save was not awaited to its end");
   superseded_.clear();
   if (!has_unsaved_reminders()) return;
-  auto unsaved = std::exchange(seldom_->reminders, record_.reminders());
-  for (auto& [called, each] : seldom_->reminders.by_name)
+  auto unsaved = std::exchange(cold_->reminders, record_.reminders());
+  for (auto& [called, each] : cold_->reminders.by_name)
     each.not_before = unsaved.by_name[called].not_before;
-  seldom_->reminders_changed = false;
+  cold_->reminders_changed = false;
 }
 
 // --- Its alarms ----------------------------------------------------------------------------------------
 
 void activation::set_timer(std::string_view name, std::optional<schedule> when) {
   require_turn("set a timer");
-  seldom().timers.set(name, when, timer_clock());
+  cold_fields().timers.set(name, when, timer_clock());
 }
 
 void activation::set_reminder(std::string_view name, std::optional<schedule> when) {
@@ -116,12 +116,12 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> whe
     throw application_error(code::failed_precondition,
                             "reminders are kept with the state, and " + in_.service + " has no State");
   // It may be this very reminder that activates it, and would be put off each time.
-  if (!is_active_ && when && seldom().reminders.by_name.contains(name)) return;
-  if (seldom().reminders.set(name, when, in_.wall())) seldom_->reminders_changed = true;
+  if (!is_active_ && when && cold_fields().reminders.by_name.contains(name)) return;
+  if (cold_fields().reminders.set(name, when, in_.wall())) cold_->reminders_changed = true;
 }
 
 time_point activation::next_alarm() const {
-  if (!seldom_) return never;
+  if (!cold_) return never;
   const auto now = in_.now();
   const auto next_of = [now](const timer_set& all, std::uint64_t clock) {
     const auto* const first = all.first();
@@ -129,15 +129,15 @@ time_point activation::next_alarm() const {
     const auto left = std::max(first->second.next_try(), clock) - clock;
     return now + std::chrono::microseconds(std::min(left, to_micros(24h)));  // then it is asked again
   };
-  if (!seldom_->spawned.empty()) return now;
-  return std::min(next_of(seldom_->timers, timer_clock()), next_of(seldom_->reminders, in_.wall()));
+  if (!cold_->spawned.empty()) return now;
+  return std::min(next_of(cold_->timers, timer_clock()), next_of(cold_->reminders, in_.wall()));
 }
 
 task<> activation::fire() {
-  if (!seldom_) co_return;
-  if (!seldom_->spawned.empty()) {
-    auto next = std::move(seldom_->spawned.front());
-    seldom_->spawned.pop_front();
+  if (!cold_) co_return;
+  if (!cold_->spawned.empty()) {
+    auto next = std::move(cold_->spawned.front());
+    cold_->spawned.pop_front();
     co_return co_await std::move(next);
   }
   // The later one first, so that a timer that is always due keeps no reminder from firing.
@@ -147,16 +147,16 @@ task<> activation::fire() {
     return clock - first->second.next_try();
   };
   const auto now = timer_clock(), wall = in_.wall();
-  const auto of_timer = lateness(seldom_->timers, now);
-  if (lateness(seldom_->reminders, wall) > of_timer) co_return co_await fire_reminder(wall);
+  const auto of_timer = lateness(cold_->timers, now);
+  if (lateness(cold_->reminders, wall) > of_timer) co_return co_await fire_reminder(wall);
   if (!of_timer) co_return;
-  const auto due = *seldom_->timers.first();
-  seldom_->timers.pass(due, now);
+  const auto due = *cold_->timers.first();
+  cold_->timers.pass(due, now);
   if (due.second.fires(now)) co_await object_->timer_fired(due.first);
 }
 
 task<> activation::fire_reminder(std::uint64_t wall) {
-  const auto due = *seldom_->reminders.first();
+  const auto due = *cold_->reminders.first();
   try {
     if (due.second.fires(wall)) {
       ++counted_.reminders;
@@ -164,11 +164,11 @@ task<> activation::fire_reminder(std::uint64_t wall) {
     }
   } catch (...) {
     const auto pause = std::clamp((wall - due.second.due) / 2, to_micros(1s), to_micros(1min));
-    seldom_->reminders.by_name[due.first].not_before = in_.wall() + pause;
-    seldom_->reminders_changed = true;  // back to those that are saved, at the turn's end
+    cold_->reminders.by_name[due.first].not_before = in_.wall() + pause;
+    cold_->reminders_changed = true;  // back to those that are saved, at the turn's end
     throw;
   }
-  if (seldom_->reminders.pass(due, wall)) seldom_->reminders_changed = true;
+  if (cold_->reminders.pass(due, wall)) cold_->reminders_changed = true;
 }
 
 }  // namespace troupe::virtual_actors

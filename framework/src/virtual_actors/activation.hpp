@@ -41,7 +41,7 @@ class activation final : public activation_context {
   /// One of the timers, reminders and spawned tasks that are due, if any is. Throws what that does.
   task<> fire();
   bool has_saved() const { return !superseded_.empty(); }
-  bool has_unsaved_reminders() const { return seldom_ && seldom_->reminders_changed; }
+  bool has_unsaved_reminders() const { return cold_ && cold_->reminders_changed; }
   task<> save_reminders() {
     return save([](capnp::AnyPointer::Builder) {});
   }
@@ -59,14 +59,14 @@ class activation final : public activation_context {
   task<> save(const std::function<void(capnp::AnyPointer::Builder)>& change) override;
   void set_timer(std::string_view name, std::optional<schedule> when) override;
   void set_reminder(std::string_view name, std::optional<schedule> when) override;
-  void spawn(task<> what) override { seldom().spawned.push_back(std::move(what)); }
+  void spawn(task<> what) override { cold_fields().spawned.push_back(std::move(what)); }
 
   /// The activation table's.
   struct entry {
     bool is_busy = false;
     bool is_held = false;     // it gets no further turn while its shard is closing
     bool is_listed = true;    // it counts as live, and `by_use` holds
-    bool is_ringing = false;  // a turn for its alarm waits, or is under way
+    bool is_firing = false;   // a turn for its alarm waits, or is under way
     wait_list waiting;
     std::list<activation*>::iterator by_use;
     time_point used{};
@@ -85,7 +85,7 @@ class activation final : public activation_context {
     std::list<task<>> spawned;
   };
 
-  extras& seldom();
+  extras& cold_fields();
   void require_turn(const char* what) const;
   task<> commit(actor_record next, std::uint64_t based_on);
   task<> fire_reminder(std::uint64_t wall);
@@ -103,7 +103,7 @@ class activation final : public activation_context {
   std::list<actor_record> superseded_;  // in this turn, which may still read them
   std::unique_ptr<std::string> ending_;
   std::unique_ptr<virtual_actor> object_;
-  std::unique_ptr<extras> seldom_;
+  std::unique_ptr<extras> cold_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -58,7 +58,7 @@ task<turn_outcome> activation_manager::take(const turn& what, time_point now) {
 
   // An error tells of the state as much as results do.
   const auto did = actor->has_saved() ? sharding::access_mode::save : sharding::access_mode::read;
-  while (tenure().needs_lease(did) && !tenure().may_answer(did, in_.now()) && !actor->ending()) {
+  while (leases().needs_lease(did) && !leases().may_answer(did, in_.now()) && !actor->ending()) {
     if (!what.is_wanted || !what.is_wanted(in_.now()))
       actor->end("the store has not renewed its owner's lease");
     co_await coordinator_.news();
@@ -84,7 +84,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::enter(const 
       co_return std::move(*elsewhere);
     }
     auto actor = table_.find(what.shard, what.key.text);
-    if (!actor) actor = table_.add(what.key, what.shard, tenure().term_of(what.shard), now);
+    if (!actor) actor = table_.add(what.key, what.shard, leases().term_of(what.shard), now);
     if (is_held(*actor, what)) co_return coordinator_.redirect(what.shard, now);
     if (!std::exchange(actor->notes.is_busy, true)) co_return actor;
     const bool has_turn = co_await wait_for(actor, what, now);
@@ -97,7 +97,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::enter(const 
 bool activation_manager::is_held(const activation& actor, const turn& what) const {
   constexpr duration ways = 10ms;  // which ages leave out
   // What is older than the hold may be what a held one is waiting for.
-  return actor.notes.is_held && tenure().phase_of(what.shard) == sharding::phase::closing &&
+  return actor.notes.is_held && leases().phase_of(what.shard) == sharding::phase::closing &&
          what.awaited_since - ways > waits_since_[what.shard];
 }
 
@@ -144,7 +144,7 @@ void activation_manager::release(const activation_ptr& actor) {
   table_.update(*actor, actor->next_alarm());
   wake_by(actor->notes.alarm);
   actor->notes.is_busy = actor->notes.waiting.wake_one();
-  if (tenure().phase_of(actor->shard()) != sharding::phase::open) wake_by(in_.now());
+  if (leases().phase_of(actor->shard()) != sharding::phase::open) wake_by(in_.now());
 }
 
 }  // namespace troupe::virtual_actors

@@ -22,7 +22,7 @@ struct turn {
   std::function<task<>(activation&)> work;
   /// Whether its caller waits until then. Null: it is no call, and its actor stays as idle as it is.
   std::function<bool(time_point)> is_wanted;
-  /// How long turns of its kind take, which the keeper learns. Null: it is begun however little time is left.
+  /// The average duration of such turns, updated by the manager. If null, the turn starts however late.
   duration* usual = nullptr;
   /// Where a handler waits for it: when the outermost call of its chain was made.
   time_point awaited_since = never;
@@ -50,7 +50,7 @@ class activation_manager {
   void start(task<> chore);
 
   const runtime_context& in() const { return in_; }
-  const sharding::shard_lease_manager& tenure() const { return coordinator_.tenure(); }
+  const sharding::shard_lease_manager& leases() const { return coordinator_.leases(); }
   const activation_table& table() const { return table_; }
   /// As shard_coordinator::admit.
   auto admit(sharding::shard which) { return coordinator_.admit(which); }
@@ -79,7 +79,7 @@ class activation_manager {
   void drop_all(sharding::shard of, const char* why);
   /// REQUIRES: no turn of it is under way.
   task<> deactivate(activation_ptr actor);
-  task<> ring(actor_key key, sharding::shard in);
+  task<> fire_timer(actor_key key, sharding::shard in);
   task<> find_reminders();
 
   runtime_context in_;

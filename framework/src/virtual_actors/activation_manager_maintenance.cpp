@@ -34,16 +34,16 @@ void activation_manager::tick() {
   const auto now = in_.now();
   next_tick_ = never;
   chores_.remove_if([](const task<>& each) { return each.done(); });
-  const bool is_moving = coordinator_.tenure().pace(now, [this](auto which) { return table_.has_any(which); });
+  const bool is_moving = coordinator_.leases().pace(now, [this](auto which) { return table_.has_any(which); });
   counted_.shards = 0;
   for (sharding::shard which = 0; which < in_.shards; ++which) {
-    counted_.shards += tenure().term_of(which) != 0;
+    counted_.shards += leases().term_of(which) != 0;
     hand_over(which, now);
   }
   coordinator_.tick(now);
   for (int i = 0; i < chores_at_once && table_.next_alarm() <= now && has_room(); ++i)
-    if (auto& due = table_.take_alarm(); !std::exchange(due.notes.is_ringing, true))
-      start(ring(due.key(), due.shard()));
+    if (auto& due = table_.take_alarm(); !std::exchange(due.notes.is_firing, true))
+      start(fire_timer(due.key(), due.shard()));
   collect_idle(now);
   if (in_.actors.state && now >= next_search_ && searching_.done()) {
     next_search_ = now + search_every;
@@ -68,7 +68,7 @@ bool activation_manager::has_room() const { return chores_.size() < chores_max; 
 
 void activation_manager::leave(std::function<void()> left) {
   left_ = std::move(left);
-  coordinator_.tenure().leave();
+  coordinator_.leases().leave();
   coordinator_.refresh_directory();
 }
 
@@ -94,25 +94,25 @@ bool activation_manager::becomes_quiet(sharding::shard which, time_point now) {
     for (const auto& each : all)
       each->notes.is_held = each->notes.is_busy || (each->notes.is_held && !begins);
   }
-  coordinator_.tenure().allow_turns_while_closing(which, now - waits_since_[which] >= long_turn);
+  coordinator_.leases().allow_turns_while_closing(which, now - waits_since_[which] >= long_turn);
   return std::none_of(all.begin(), all.end(), [](const auto& each) { return each->notes.is_busy; });
 }
 
 void activation_manager::hand_over(sharding::shard which, time_point now) {
-  if (tenure().phase_of(which) == phase::open) waits_since_[which] = never;
-  if (tenure().phase_of(which) == phase::closing && becomes_quiet(which, now)) {
-    coordinator_.tenure().advance(which);
+  if (leases().phase_of(which) == phase::open) waits_since_[which] = never;
+  if (leases().phase_of(which) == phase::closing && becomes_quiet(which, now)) {
+    coordinator_.leases().advance(which);
     waits_since_[which] = now;
     for (auto& each : table_.all_of(which)) {
       ++counted_.handed_over;
       start(deactivate(std::move(each)));
     }
   }
-  if (tenure().phase_of(which) != phase::emptying) return;
+  if (leases().phase_of(which) != phase::emptying) return;
   if (now >= waits_since_[which] + deactivates_within) drop_all(which, "it took too long to deactivate");
   if (table_.has_any(which)) return;
-  coordinator_.tenure().advance(which);
-  coordinator_.consult_soon();
+  coordinator_.leases().advance(which);
+  coordinator_.refresh_directory_soon();
 }
 
 void activation_manager::drop_all(sharding::shard of, const char* why) {
@@ -138,7 +138,7 @@ task<> activation_manager::deactivate(activation_ptr actor) {
 
 // --- Alarms --------------------------------------------------------------------------------------------
 
-task<> activation_manager::ring(actor_key key, sharding::shard in) {
+task<> activation_manager::fire_timer(actor_key key, sharding::shard in) {
   const turn alarm{std::move(key), in, [](activation& actor) { return actor.fire(); }};
   duration pause{0};
   try {
@@ -149,7 +149,7 @@ task<> activation_manager::ring(actor_key key, sharding::shard in) {
   }
   const auto actor = table_.find(in, alarm.key.text);
   if (!actor) co_return;
-  actor->notes.is_ringing = false;
+  actor->notes.is_firing = false;
   table_.update(*actor, std::max(actor->next_alarm(), in_.now() + pause));
   wake_by(actor->notes.alarm);
 }
@@ -168,7 +168,7 @@ task<> activation_manager::find_reminders() {
       if (each.shard >= in_.shards) continue;
       const auto actor = table_.find(each.shard, each.key);
       if (!actor) {
-        start(ring({each.key}, each.shard));
+        start(fire_timer({each.key}, each.shard));
       } else if (!actor->notes.is_busy) {
         if (each.version > actor->version()) actor->end("a former owner's save has come late");
         release(actor);  // which sets its alarm anew: the wall clock may have been set

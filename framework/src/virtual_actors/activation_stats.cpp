@@ -57,7 +57,7 @@ result<placed_key> read_key(const std::string& written, capnp::Type type) {
 
 }  // namespace
 
-task<activation_stats> take_census(const activation_manager& of, const interface_descriptor& interface, std::size_t most) {
+task<activation_stats> collect_activation_stats(const activation_manager& of, const interface_descriptor& interface, std::size_t most) {
   activation_stats found;
   for (sharding::shard which = 0; which < of.in().shards; ++which) {
     for (const auto& each : of.table().all_of(which)) {
@@ -84,11 +84,11 @@ task<result<whereabouts>> locate(activation_manager& in, const interface_descrip
   if (!found) co_return found.error();
   auto saved = found->version != 0 ? actor_record::read(found->bytes) : actor_record();
   if (!saved) co_return saved.error();
-  const auto& held = in.tenure().known().shards[shard];
+  const auto& held = in.leases().known().shards[shard];
   const auto live = in.table().find(shard, key);
   co_return whereabouts{.shard = shard,
-                        .owner = in.tenure().name_of(held.holder),
-                        .former = in.tenure().name_of(held.former),
+                        .owner = in.leases().name_of(held.holder),
+                        .former = in.leases().name_of(held.former),
                         .since = held.term,
                         .is_live = live != nullptr,
                         .busy = live && live->notes.is_busy ? in.in().now() - live->notes.turn_began : 0s,

@@ -19,7 +19,7 @@ struct activation_stats {
   std::vector<entry> busiest, largest;  // of those that live here, the first first
 };
 /// So many of each. Calls go on meanwhile.
-task<activation_stats> take_census(const activation_manager& of, const interface_descriptor& interface, std::size_t most);
+task<activation_stats> collect_activation_stats(const activation_manager& of, const interface_descriptor& interface, std::size_t most);
 
 /// Of one key.
 struct whereabouts {

@@ -1,5 +1,5 @@
-// Virtual actors as their node sees them: one ordinary service, which makes a keeper's turn of each request.
-// So admission, interceptors, statistics and placement are what they are for any other.
+// The service that hosts virtual actors. It passes each request to an activation manager. To the node it is
+// an ordinary service, so admission, interceptors, statistics and placement apply as usual.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@
 
 namespace troupe::virtual_actors {
 
-/// The way to a host's keeper, from any thread. It outlives the host, and leads to the next one.
+/// A thread-safe handle to a host's activation manager. If the host restarts, it refers to the new manager.
 class activation_manager_handle {
  public:
   /// Runs `what` in one of its turns; never, where there is no host now.
@@ -22,7 +22,7 @@ class activation_manager_handle {
   friend class host;
 
   mutable std::mutex mutex_;
-  std::shared_ptr<runtime::run_queue> turns_;  // closed before the keeper ends
+  std::shared_ptr<runtime::run_queue> turns_;  // closed before the manager is destroyed
   activation_manager* manager_ = nullptr;
   totals counted_;
 };

@@ -13,7 +13,7 @@ shard_coordinator::shard_coordinator(const runtime_context& in, std::function<vo
 
 void shard_coordinator::tick(time_point now) {
   waiting_.wake_all();
-  if (consults_again_) refresh_directory();
+  if (needs_refresh_) refresh_directory();
   if (now < next_look_ || !watching_.done()) return;
   next_look_ = now + std::min<duration>(in_.options.lease / 5, leases_.is_enrolled() ? 200ms : 50ms);
   watching_ = watch_members();
@@ -38,14 +38,14 @@ void shard_coordinator::tell_trouble(time_point now) {
 // --- The directory -------------------------------------------------------------------------------------
 
 void shard_coordinator::refresh_directory() {
-  consults_again_ = true;
-  if (!consulting_.done()) return;
-  consulting_ = keep_consulting();
-  consulting_.start();
+  needs_refresh_ = true;
+  if (!refreshing_.done()) return;
+  refreshing_ = refresh_while_needed();
+  refreshing_.start();
 }
 
-task<> shard_coordinator::keep_consulting() {
-  while (std::exchange(consults_again_, false)) {
+task<> shard_coordinator::refresh_while_needed() {
+  while (std::exchange(needs_refresh_, false)) {
     const auto done = co_await read();
     problem_ = done ? unwritten_ : done.error().text;
     if (!done) in_.complain(problem_);

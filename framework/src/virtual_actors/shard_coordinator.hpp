@@ -1,5 +1,5 @@
-// What stands around a replica's tenure (virtual_actors/sharding/shard_lease_manager.hpp): it brings the view, reads and writes the
-// directory, and holds calls back while it is not clear whose their key is.
+// The shard coordinator does the I/O for a shard_lease_manager. It fetches the membership snapshot, reads and
+// writes the shard directory, and holds calls while the owner of their shard is unclear.
 #pragma once
 
 #include <functional>
@@ -23,8 +23,8 @@ class shard_coordinator {
   /// `in` must outlive it. `changed` is told of each new directory, with the shards whose term here is over.
   shard_coordinator(const runtime_context& in, std::function<void(const std::vector<sharding::shard>&)> changed);
 
-  sharding::shard_lease_manager& tenure() { return leases_; }
-  const sharding::shard_lease_manager& tenure() const { return leases_; }
+  sharding::shard_lease_manager& leases() { return leases_; }
+  const sharding::shard_lease_manager& leases() const { return leases_; }
   bool serves(sharding::shard which, time_point now) const {
     return leases_.standing_of(which, now) == sharding::shard_status::serving;
   }
@@ -34,7 +34,7 @@ class shard_coordinator {
   /// Reads the directory, and writes what is to be written; once more, where it is at that already.
   void refresh_directory();
   /// The same at the next tick, for all that has changed by then.
-  void consult_soon() { consults_again_ = true; }
+  void refresh_directory_soon() { needs_refresh_ = true; }
   /// And is not about to have enrolled.
   bool has_left() const { return leases_.has_left() && writing_.done(); }
   /// Why keys may not be served, as the end of a sentence; empty: all is well.
@@ -48,7 +48,7 @@ class shard_coordinator {
 
  private:
   task<> watch_members();
-  task<> keep_consulting();
+  task<> refresh_while_needed();
   task<result<void>> read();
   task<> write();
   storage::row directory_row() const;
@@ -61,11 +61,11 @@ class shard_coordinator {
   time_point known_as_of_{};
   time_point next_look_{};
   time_point next_complaint_ = never;
-  bool consults_again_ = false;
+  bool needs_refresh_ = false;
   std::string problem_;    // of the store, the last time
   std::string unwritten_;  // why the last write has failed
   wait_list waiting_;
-  task<> watching_, consulting_, writing_;
+  task<> watching_, refreshing_, writing_;
 };
 
 }  // namespace troupe::virtual_actors

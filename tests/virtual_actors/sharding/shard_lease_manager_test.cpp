@@ -11,7 +11,7 @@ namespace {
 using namespace troupe;
 using namespace troupe::sharding;
 
-struct tenure_fixture {
+struct lease_fixture {
   static constexpr std::uint32_t shards = 64;
   struct member {
     shard_lease_manager core;
@@ -21,7 +21,7 @@ struct tenure_fixture {
     directory* store = nullptr;
   };
 
-  explicit tenure_fixture(std::uint64_t count, options with = {}) : settings(with) {
+  explicit lease_fixture(std::uint64_t count, options with = {}) : settings(with) {
     while (members.size() < count) join();
     pass(10s);
   }
@@ -76,7 +76,7 @@ struct tenure_fixture {
 }  // namespace
 
 TEST_CASE("a replica that joins gets its shards evenly over the time that is said") {
-  tenure_fixture it(1);
+  lease_fixture it(1);
   it.join();
   it.pass(2500ms);
   const auto at_half = it.served({2});
@@ -87,7 +87,7 @@ TEST_CASE("a replica that joins gets its shards evenly over the time that is sai
 }
 
 TEST_CASE("a shard whose turn does not end stays, and is served most of the time") {
-  tenure_fixture it(1);
+  lease_fixture it(1);
   it.members.at(1).is_busy = true;
   it.join();
   it.pass(30s);
@@ -98,7 +98,7 @@ TEST_CASE("a shard whose turn does not end stays, and is served most of the time
 }
 
 TEST_CASE("a replica that leaves hands all over within a second, and the next holder waits for no lease") {
-  tenure_fixture it(2, {.consistency = consistency::lease, .lease = 30s});
+  lease_fixture it(2, {.consistency = consistency::lease, .lease = 30s});
   for (const std::uint64_t leaving : {1u, 2u}) {
     it.members.at(leaving).core.leave();
     it.pass(1200ms);
@@ -111,7 +111,7 @@ TEST_CASE("a replica that leaves hands all over within a second, and the next ho
 }
 
 TEST_CASE("a suspect keeps its shards, and those of the dead are served when its lease is over") {
-  tenure_fixture it(3);
+  lease_fixture it(3);
   it.members.at(3).is_frozen = true;
   it.think({1, 2}, {3}, presence::suspect);
   it.pass(1min);
@@ -122,7 +122,7 @@ TEST_CASE("a suspect keeps its shards, and those of the dead are served when its
 }
 
 TEST_CASE("with leases a holder that is wrongly held for dead has stopped before the next one begins") {
-  tenure_fixture it(2, {.consistency = consistency::lease});
+  lease_fixture it(2, {.consistency = consistency::lease});
   const auto own = it.served({1});
   it.members.at(2).is_frozen = true;
   it.think({1}, {2}, presence::dead);
@@ -136,7 +136,7 @@ TEST_CASE("with leases a holder that is wrongly held for dead has stopped before
 
 TEST_CASE("a minority answers for nothing, however long it lasts, unless it is told to") {
   for (const auto told : {minority::refuse, minority::serve}) {
-    tenure_fixture it(3, {.minority = told});
+    lease_fixture it(3, {.minority = told});
     it.members.at(2).is_frozen = it.members.at(3).is_frozen = true;
     it.think({1}, {2, 3}, presence::dead);
     it.pass(2min);
@@ -147,7 +147,7 @@ TEST_CASE("a minority answers for nothing, however long it lasts, unless it is t
 }
 
 TEST_CASE("a cluster may shrink one by one") {
-  tenure_fixture it(3);
+  lease_fixture it(3);
   for (const std::uint64_t dying : {3u, 2u}) {
     it.members.at(dying).is_frozen = true;
     it.think({1, 2}, {dying}, presence::dead);
@@ -157,7 +157,7 @@ TEST_CASE("a cluster may shrink one by one") {
 }
 
 TEST_CASE("a program that crashes again and again, under a new name each time, outvotes nobody") {
-  tenure_fixture it(3);
+  lease_fixture it(3);
   for (std::uint64_t crashing = 4; crashing < 20; ++crashing) {
     it.join().is_frozen = true;
     it.pass(2s);
@@ -172,7 +172,7 @@ TEST_CASE("a program that crashes again and again, under a new name each time, o
 }
 
 TEST_CASE("of two equal sides the first keeps everything, until they meet again") {
-  tenure_fixture it(4);
+  lease_fixture it(4);
   it.split({1, 2}, {3, 4});
   for (int i = 0; i < 120; ++i) {
     it.pass(1s);
@@ -185,7 +185,7 @@ TEST_CASE("of two equal sides the first keeps everything, until they meet again"
 }
 
 TEST_CASE("the loser of two takes over when the winner dies unseen") {
-  tenure_fixture it(2);
+  lease_fixture it(2);
   it.split({1}, {2});
   it.pass(1min);
   it.members.at(1).is_frozen = true;
@@ -194,7 +194,7 @@ TEST_CASE("the loser of two takes over when the winner dies unseen") {
 }
 
 TEST_CASE("a node that has started without finding the others does not keep their keys") {
-  tenure_fixture it(3);
+  lease_fixture it(3);
   std::erase_if(it.join().seen.members, [](const auto& each) { return each.first.value != 4; });
   for (const std::uint64_t each : {1u, 2u, 3u}) it.members.at(each).seen.members.erase({4});
   it.pass(30s);
@@ -205,7 +205,7 @@ TEST_CASE("a node that has started without finding the others does not keep thei
 }
 
 TEST_CASE("a replica with another store gets no key, and says why") {
-  tenure_fixture it(2);
+  lease_fixture it(2);
   directory another{.shards = std::vector<holding>(64)};
   it.join().store = &another;
   it.pass(1min);

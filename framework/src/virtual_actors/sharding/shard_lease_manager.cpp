@@ -212,7 +212,7 @@ shard_status shard_lease_manager::standing_of(shard which, time_point now) const
   const auto holder = known_.shards[which].holder;
   if (held.term == 0) return holder && holder != self_ ? shard_status::elsewhere : shard_status::unsure;
   if (is_outnumbered(now)) return shard_status::unsure;
-  const bool lets_in = held.phase == phase::open || (held.phase == phase::closing && held.is_ajar);
+  const bool lets_in = held.phase == phase::open || (held.phase == phase::closing && held.allows_turns);
   const bool is_open = lets_in && now >= held.usable && may_answer(access_mode::read, now);
   return is_open ? shard_status::serving : shard_status::waiting;
 }

@@ -66,7 +66,7 @@ class shard_lease_manager {
   /// To its next phase. REQUIRES: it is closing or emptying.
   void advance(shard which);
   /// Whether a closing shard is served all the same, for now.
-  void allow_turns_while_closing(shard which, bool is) { seats_[which].is_ajar = is; }
+  void allow_turns_while_closing(shard which, bool is) { seats_[which].allows_turns = is; }
 
   // --- Seeing --------------------------------------------------------------------------------------
 
@@ -95,7 +95,7 @@ class shard_lease_manager {
   struct seat {
     sharding::term term = 0;
     sharding::phase phase = phase::open;
-    bool is_ajar = false;
+    bool allows_turns = false;
     std::uint8_t reopened = 0;
     time_point usable{};  // from then on no former holder answers
     time_point next{};    // open: it is not closed before; closing: it is opened again then
