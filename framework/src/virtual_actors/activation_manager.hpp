@@ -1,17 +1,19 @@
-// The virtual actors of one service on one node. All of it runs in turns of that service's actor.
+// The activation manager runs the virtual actors of one service on one node, on that service's actor.
 //
-// A call waits until its shard is served here (shard_coordinator.hpp) and its actor is free, which is activated if need
-// be; its answer leaves only where that activation has not ended, and the lease holds (activation_manager.cpp). Beside
-// calls there are chores: alarms, reminders, idle actors, shards that move (activation_manager_maintenance.cpp).
+// A call waits until this replica serves its shard (shard_coordinator.hpp) and its actor is free. The actor
+// is activated if necessary. The response is sent only if the activation has not ended and the lease holds.
+// A periodic tick fires timers, deactivates idle actors, and drives the handoff_manager and reminder_service.
 #pragma once
 
 #include <functional>
 #include <list>
+#include <optional>
 #include <string>
 #include <variant>
-#include <vector>
 
 #include "virtual_actors/activation_table.hpp"
+#include "virtual_actors/handoff_manager.hpp"
+#include "virtual_actors/reminder_service.hpp"
 #include "virtual_actors/shard_coordinator.hpp"
 
 namespace troupe::virtual_actors {
@@ -47,7 +49,7 @@ class activation_manager {
   /// Hands all actors over, and tells when that is done.
   void leave(std::function<void()> left);
   /// Runs a task that nobody awaits, and that throws nothing.
-  void start(task<> chore);
+  void start(task<> work);
 
   const runtime_context& in() const { return in_; }
   const sharding::shard_lease_manager& leases() const { return coordinator_.leases(); }
@@ -56,43 +58,33 @@ class activation_manager {
   auto admit(sharding::shard which) { return coordinator_.admit(which); }
 
  private:
-  // Turns (activation_manager.cpp)
   /// The actor of that key, whose turn has begun.
   task<std::variant<activation_ptr, redirection>> enter(const turn& what, time_point now);
-  /// Whether that turn must not begin, as its shard is to become quiet.
-  bool is_held(const activation& actor, const turn& what) const;
   /// False where the actor has ended instead. Throws application_error where too many wait.
   task<bool> wait_for(const activation_ptr& actor, const turn& what, time_point now);
   task<std::optional<redirection>> activate(activation& actor);
   void release(const activation_ptr& actor);
 
-  // Chores (activation_manager_maintenance.cpp)
   void wake_by(time_point at);
   void tick();
-  /// Whether more chores may begin.
-  bool has_room() const;
+  /// Whether another background task may start.
+  bool has_capacity() const;
   void collect_idle(time_point now);
-  /// Of one that is closing: whether no turn is under way.
-  bool becomes_quiet(sharding::shard which, time_point now);
-  void hand_over(sharding::shard which, time_point now);
-  /// Their turns that are under way go on, and come to nothing.
-  void drop_all(sharding::shard of, const char* why);
   /// REQUIRES: no turn of it is under way.
   task<> deactivate(activation_ptr actor);
   task<> fire_timer(actor_key key, sharding::shard in);
-  task<> find_reminders();
+  void on_reminder_due(const storage::row& row);
 
   runtime_context in_;
   std::function<void(const totals&)> tell_;
   totals counted_;
   activation_table table_;
   shard_coordinator coordinator_;
-  std::vector<time_point> waits_since_;  // by shard: for turns, or hooks, that keep it from moving
+  handoff_manager handoffs_;
   std::function<void()> left_;
   time_point next_tick_ = never;
-  time_point next_search_{};
-  std::list<task<>> chores_;
-  task<> searching_;
+  std::list<task<>> background_tasks_;
+  reminder_service reminders_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -1,0 +1,47 @@
+#include <utility>
+#include <vector>
+
+#include "api/callback_awaiter.hpp"
+#include "virtual_actors/reminder_service.hpp"
+
+namespace troupe::virtual_actors {
+
+namespace {
+
+constexpr duration scan_interval = 1s;
+
+}  // namespace
+
+reminder_service::reminder_service(const runtime_context& runtime, shard_coordinator& coordinator,
+                                   std::function<void(const storage::row&)> on_due,
+                                   std::function<bool()> has_capacity)
+    : runtime_(runtime),
+      coordinator_(coordinator),
+      on_due_(std::move(on_due)),
+      has_capacity_(std::move(has_capacity)) {}
+
+void reminder_service::tick(time_point now) {
+  if (!runtime_.actors.state || now < next_scan_ || !scanning_.done()) return;
+  next_scan_ = now + scan_interval;
+  scanning_ = scan();
+  scanning_.start();
+}
+
+task<> reminder_service::scan() {
+  storage::range query{.due = {{runtime_.service, runtime_.wall() + to_micros(2 * scan_interval)}}};
+  const auto now = runtime_.now();
+  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
+    query.due->shards += coordinator_.serves(shard, now) ? '1' : '0';
+  for (;;) {
+    const auto page = co_await ask<result<std::vector<storage::row>>>(
+        [this, &query](auto on_page) { runtime_.store->scan(query, std::move(on_page)); });
+    if (!page) co_return runtime_.complain(page.error().text);
+    for (const auto& row : *page)
+      if (row.shard < runtime_.shards) on_due_(row);
+    if (page->size() < query.most) co_return;
+    query.after = page->back();
+    while (!has_capacity_()) co_await coordinator_.news();
+  }
+}
+
+}  // namespace troupe::virtual_actors
