@@ -7,6 +7,7 @@ troupe_add_test(base
     field_count_test.cpp
     hash_test.cpp
     ids_test.cpp
+    json_writer_test.cpp
     ring_buffer_test.cpp
     glob_test.cpp
     method_set_test.cpp

@@ -19,7 +19,7 @@ troupe_add_fuzzer(handshake troupe_net)
 # That source alone: its room stands on most of the others.
 troupe_add_fuzzer(record troupe_virtual_actors_sharding)
 target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/virtual_actors/records.cpp")
-troupe_add_fuzzer(recording nlohmann_json::nlohmann_json spdlog::spdlog)
+troupe_add_fuzzer(recording spdlog::spdlog)
 target_compile_definitions(fuzz_recording PRIVATE TROUPE_RECORDING_HEAD="${CMAKE_CURRENT_SOURCE_DIR}/recording_head")
 target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib")
 target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib/traffic/recording.cpp")

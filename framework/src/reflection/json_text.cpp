@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstring>
 #include <deque>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +15,7 @@
 #include <kj/debug.h>
 #include <kj/encoding.h>
 
-#include "base/escape.hpp"
+#include "base/json_writer.hpp"
 #include <troupe/reflection/json.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
 
@@ -157,8 +156,7 @@ class json_text {
         put(piece);
         continue;
       }
-      const auto quoted = printable_json(
-          nlohmann::json(piece).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+      const auto quoted = json_string(piece);
       text_.append(quoted, 1, quoted.size() - 2);
     }
     text_ += '"';

@@ -1,6 +1,5 @@
 #include <cmath>
 #include <cstddef>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <utility>
@@ -8,7 +7,7 @@
 #include <capnp/dynamic.h>
 #include <capnp/schema.capnp.h>
 
-#include "base/escape.hpp"
+#include "base/json_writer.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
@@ -129,9 +128,8 @@ class type_lister {
 
 /// A JSON string that is safe to print, and to paste into a shell between single quotes.
 std::string quoted_for_shell(std::string_view text) {
-  const auto json = nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   std::string quoted;
-  for (const char byte : printable_json(json)) {
+  for (const char byte : json_string(text)) {
     if (byte == '\'')
       quoted += "\\u0027";
     else

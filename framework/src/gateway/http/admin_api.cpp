@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -10,6 +9,7 @@
 
 #include <troupe/admin.capnp.h>
 #include <troupe/base/principal.hpp>
+#include "base/json_writer.hpp"
 #include "gateway/http/admin_api.hpp"
 #include "gateway/http/response_stream_writer.hpp"
 #include "gateway/promise_adapter.hpp"
@@ -119,7 +119,7 @@ kj::Promise<reply> admin_api::ask_one(const question_ptr& what, node_id whom) {
 kj::Promise<reply> admin_api::ask_all(const question_ptr& what, const std::vector<named_node>& members) {
   auto asked = kj::heapArrayBuilder<kj::Promise<std::string>>(members.size());
   for (const auto& each : members)
-    asked.add(ask_one(what, each.id).then([name = nlohmann::json(each.name).dump()](const reply& said) {
+    asked.add(ask_one(what, each.id).then([name = json_string(each.name)](const reply& said) {
       return name + ": " + (said.status == 200 ? said.body : R"({"error": )" + said.body + "}");
     }));
   return kj::joinPromises(asked.finish()).then([](const kj::Array<std::string>& told) {

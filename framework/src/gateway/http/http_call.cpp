@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -9,6 +8,7 @@
 #include <capnp/message.h>
 
 #include "base/did_you_mean.hpp"
+#include "base/json_writer.hpp"
 #include "gateway/cancellable_call.hpp"
 #include "gateway/http/http_call.hpp"
 #include "gateway/http/request_stream_reader.hpp"
@@ -169,9 +169,7 @@ result<void> http_call::fill(capnp::DynamicStruct::Builder params) const {
     return filled;
   if (asked_.last_event.empty() || !method_->resumed_by) return {};
   const std::string after(method_->resumed_by->first.getProto().getName().cStr());
-  const auto text = nlohmann::json({{after, asked_.last_event}})
-                        .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  return reflection::fill_params(*method_, text, params);
+  return reflection::fill_params(*method_, json_object().add(after, asked_.last_event).text(), params);
 }
 
 duration http_call::timeout() const {

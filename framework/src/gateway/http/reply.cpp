@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <cctype>
-#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
 
+#include "base/json_writer.hpp"
 #include "gateway/http/reply.hpp"
 #include <troupe/reflection/json.hpp>
 
@@ -9,24 +11,23 @@ namespace troupe::gateway {
 
 namespace {
 
-using json = nlohmann::ordered_json;
-
-json described(const error& why) { return {{"code", connect_name(why.code)}, {"message", why.text}}; }
-
-std::string text_of(const json& what) {
-  // An application's texts may be no UTF-8.
-  return what.dump(-1, ' ', false, json::error_handler_t::replace);
+json_object error_json(const error& failure) {
+  return json_object().add("code", connect_name(failure.code)).add("message", failure.text);
 }
 
-json detail_of(const call_error& why) {
-  json attempts = json::array();
-  for (const auto& one : why.attempts)
-    attempts.push_back({{"node", one.node}, {"tookMicros", to_micros(one.took)}, {"outcome", one.outcome}});
-  json told = {{"call", why.call}, {"target", why.target}, {"attempts", std::move(attempts)}};
-  told["mayHaveExecuted"] = why.may_have_executed;
-  if (!why.hint.empty()) told["hint"] = why.hint;
-  // What Connect's clients decode is `value`, a message of Protocol Buffers; people read `debug`.
-  return {{"type", "troupe.Attempts"}, {"value", ""}, {"debug", std::move(told)}};
+std::string attempts_detail_json(const call_error& failure) {
+  std::vector<std::string> attempts;
+  for (const auto& attempt : failure.attempts) {
+    json_object entry;
+    entry.add("node", attempt.node).add_json("tookMicros", std::to_string(to_micros(attempt.took)));
+    attempts.push_back(entry.add("outcome", attempt.outcome).text());
+  }
+  json_object debug;
+  debug.add("call", failure.call).add("target", failure.target).add_json("attempts", json_array(attempts));
+  debug.add_json("mayHaveExecuted", failure.may_have_executed ? "true" : "false");
+  if (!failure.hint.empty()) debug.add("hint", failure.hint);
+  // Connect clients decode `value` as a Protocol Buffers message. `debug` is for people.
+  return json_object().add("type", "troupe.Attempts").add("value", "").add_json("debug", debug.text()).text();
 }
 
 }  // namespace
@@ -75,12 +76,11 @@ unsigned status_of(code of) {
 
 reply refusal(const error& why) { return refusal(status_of(why.code), why); }
 
-reply refusal(unsigned status, const error& why) { return {status, text_of(described(why))}; }
+reply refusal(unsigned status, const error& why) { return {status, error_json(why).text()}; }
 
 reply refusal(const call_error& why) {
-  auto told = described(why);
-  told["details"] = json::array({detail_of(why)});
-  return {status_of(why.code), text_of(told)};
+  const auto details = json_array({attempts_detail_json(why)});
+  return {status_of(why.code), error_json(why).add_json("details", details).text()};
 }
 
 reply reply_of(const response<capnp::AnyPointer>& said, capnp::StructSchema results) {

@@ -1,51 +1,66 @@
-#include <nlohmann/json.hpp>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <string_view>
 
 #include <troupe/base/ids.hpp>
+#include "base/json_writer.hpp"
 #include "telemetry/exporters/otlp.hpp"
 
 namespace troupe::telemetry {
 
 namespace {
 
-using json = nlohmann::ordered_json;
-
-json attribute(const std::string& key, const span::value& value) {
-  json said;
-  if (const auto* const text = std::get_if<std::string>(&value))
-    said = {{"stringValue", *text}};
-  else if (const auto* const number = std::get_if<std::int64_t>(&value))
-    said = {{"intValue", std::to_string(*number)}};  // 64 bits are texts in Protobuf's JSON
-  else
-    said = {{"doubleValue", std::get<double>(value)}};
-  return {{"key", key}, {"value", std::move(said)}};
+std::string double_json(double number) {
+  if (!std::isfinite(number)) return "null";
+  std::array<char, 32> digits{};
+  return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr};
 }
 
-json json_of(const span& from) {
-  json made = {{"traceId", from.trace.id()}, {"spanId", to_hex(from.id)}};
-  if (from.trace.span != 0) made["parentSpanId"] = to_hex(from.trace.span);
-  made["name"] = from.name;
-  made["kind"] = static_cast<int>(from.what);
-  made["startTimeUnixNano"] = std::to_string(from.begin * 1000);
-  made["endTimeUnixNano"] = std::to_string(from.end * 1000);
-  auto& attributes = made["attributes"] = json::array();
-  for (const auto& [key, value] : from.attributes) attributes.push_back(attribute(key, value));
-  constexpr int status_error = 2;
-  if (from.failed) made["status"] = {{"code", status_error}, {"message", from.problem}};
-  return made;
+std::string attribute_json(std::string_view key, const span::value& value) {
+  json_object typed;
+  if (const auto* const text = std::get_if<std::string>(&value))
+    typed.add("stringValue", *text);
+  else if (const auto* const number = std::get_if<std::int64_t>(&value))
+    typed.add("intValue", std::to_string(*number));  // Protobuf's JSON writes 64-bit integers as strings
+  else
+    typed.add_json("doubleValue", double_json(std::get<double>(value)));
+  return json_object().add("key", key).add_json("value", typed.text()).text();
+}
+
+std::string span_json(const span& source) {
+  json_object json;
+  json.add("traceId", source.trace.id()).add("spanId", to_hex(source.id));
+  if (source.trace.span != 0) json.add("parentSpanId", to_hex(source.trace.span));
+  json.add("name", source.name);
+  json.add_json("kind", std::to_string(static_cast<int>(source.what)));
+  json.add("startTimeUnixNano", std::to_string(source.begin * 1000));
+  json.add("endTimeUnixNano", std::to_string(source.end * 1000));
+  std::vector<std::string> attributes;
+  for (const auto& [key, value] : source.attributes) attributes.push_back(attribute_json(key, value));
+  json.add_json("attributes", json_array(attributes));
+  if (source.failed) {
+    constexpr std::string_view status_error = "2";
+    json_object status;
+    json.add_json("status", status.add_json("code", status_error).add("message", source.problem).text());
+  }
+  return json.text();
 }
 
 }  // namespace
 
 std::string otlp_of(const std::vector<span>& spans, const span_origin& from) {
-  json resource =
-      json::array({attribute("service.name", from.service), attribute("service.namespace", from.cluster),
-                   attribute("service.instance.id", from.node)});
-  json all = json::array();
-  for (const auto& each : spans) all.push_back(json_of(each));
-  const json message = {{"resourceSpans",
-                         {{{"resource", {{"attributes", std::move(resource)}}},
-                           {"scopeSpans", {{{"scope", {{"name", "troupe"}}}, {"spans", std::move(all)}}}}}}}};
-  return message.dump(-1, ' ', false, json::error_handler_t::replace);
+  const auto attributes = json_array({attribute_json("service.name", from.service),
+                                      attribute_json("service.namespace", from.cluster),
+                                      attribute_json("service.instance.id", from.node)});
+  std::vector<std::string> encoded;
+  for (const auto& each : spans) encoded.push_back(span_json(each));
+  json_object scope_spans;
+  scope_spans.add_json("scope", R"({"name":"troupe"})").add_json("spans", json_array(encoded));
+  json_object resource_spans;
+  resource_spans.add_json("resource", json_object().add_json("attributes", attributes).text());
+  resource_spans.add_json("scopeSpans", json_array({scope_spans.text()}));
+  return json_object().add_json("resourceSpans", json_array({resource_spans.text()})).text();
 }
 
 std::string traces_url(const std::string& url) {

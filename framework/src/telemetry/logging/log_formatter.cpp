@@ -2,7 +2,6 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
@@ -10,6 +9,7 @@
 
 #include <troupe/base/ids.hpp>
 #include "base/escape.hpp"
+#include "base/json_writer.hpp"
 #include "telemetry/logging/log_formatter.hpp"
 #include "rpc/log_context.hpp"
 
@@ -59,22 +59,19 @@ class json_lines final : public spdlog::formatter {
  public:
   void format(const log_msg& line, spdlog::memory_buf_t& to) override {
     const auto from = rpc::log_context::parse(view_of(line.logger_name));
-    nlohmann::ordered_json all = {{"time", text_of(line.time)},
-                                  {"level", view_of(spdlog::level::to_string_view(line.level))},
-                                  {"node", from.node}};
-    if (!from.call.empty()) all["call"] = from.call;
-    if (from.trace) {
-      all["trace_id"] = from.trace.id();
-      all["span_id"] = to_hex(from.trace.span);
-    }
+    json_object fields;
+    fields.add("time", text_of(line.time));
+    fields.add("level", view_of(spdlog::level::to_string_view(line.level)));
+    fields.add("node", from.node);
+    if (!from.call.empty()) fields.add("call", from.call);
+    if (from.trace) fields.add("trace_id", from.trace.id()).add("span_id", to_hex(from.trace.span));
     auto message = view_of(line.payload);
     std::string text;
-    do {  // a character may take six
-      all["message"] = message;
-      text = all.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+    do {  // escaping can turn one byte into six
+      text = json_object(fields).add("message", message).text();
       message = message.substr(0, message.size() / 2);
     } while (text.size() >= log_line_bytes_max);
-    text = printable_json(text) + '\n';
+    text += '\n';
     to.append(text.data(), text.data() + text.size());
   }
   std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<json_lines>(); }
