@@ -20,4 +20,5 @@ troupe_add_test(base
     result_test.cpp
     running_median_test.cpp
     time_test.cpp
+    url_test.cpp
   LINKS troupe_base)

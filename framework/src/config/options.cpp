@@ -2,6 +2,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include "base/name_validation.hpp"
+#include "base/url.hpp"
 #include "security/key.hpp"
 #include <troupe/membership/swim/message.hpp>
 #include <troupe/config/options.hpp>
@@ -159,14 +160,6 @@ result<void> validate_names(const node_options& of) {
   return {};
 }
 
-/// A host, at least: "http://otel.local:4318".
-bool is_web_address(std::string_view text) {
-  const auto host = text.find("://") + 3;
-  const auto scheme = text.substr(0, host);
-  if (scheme != "http://" && scheme != "https://") return false;
-  return host < text.size() && text[host] != '/' && text.find_first_of(" \t\r\n") == std::string_view::npos;
-}
-
 result<void> validate_addresses(const node_options& of) {
   const auto listening = parse_endpoint(of.listen);
   if (!listening)
@@ -186,7 +179,7 @@ result<void> validate_addresses(const node_options& of) {
         code::invalid_argument,
         "option traces has a user name or password in its URL, which is not supported: send traces to a "
         "local collector that adds the credentials"};
-  if (const auto& to = of.gateway.traces; !to.empty() && !is_web_address(to))
+  if (const auto& to = of.gateway.traces; !to.empty() && !parse_http_url(to))
     return bad_option("traces", to, "the URL of a collector, such as http://127.0.0.1:4318");
   for (const auto& seed : of.join)
     if (const auto parts = split_host_port(seed); !parts) return parts.error();

@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/url.hpp"
 #include "telemetry/exporters/otlp.hpp"
 #include "gateway/promise_adapter.hpp"
 #include "gateway/trace_export.hpp"
@@ -72,7 +73,7 @@ void trace_export::note(const outcome& how, const telemetry::span_batch& what) {
   else
     pause_ = std::clamp(2 * pause_, period, longest_pause);
   const bool is_bad = !how.problem.empty();
-  const auto collector = url_.substr(0, url_.find('?'));  // the query may hold an API key
+  const std::string collector(without_query(url_));  // the query may hold an API key
   if (is_bad != in_trouble_)
     node_.warn(is_bad ? "the collector of traces at " + collector + " does not take them: " + how.problem
                       : "the collector of traces at " + collector + " takes them again");

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/escape.hpp"
+#include "base/url.hpp"
 #include "gateway/http/http_service.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/dashboard/dashboard_assets.hpp"
@@ -12,9 +13,7 @@ namespace troupe::gateway {
 
 namespace {
 
-std::string_view path_of(kj::StringPtr url) {
-  return {url.begin(), url.findFirst('?').orDefault(url.size())};
-}
+std::string_view path_of(kj::StringPtr url) { return without_query({url.begin(), url.size()}); }
 
 /// Proxies and KJ resolve escapes and dot segments differently, so a path that has them could pass a proxy's
 /// allow-list and then reach another service. No path of the gateway needs either.

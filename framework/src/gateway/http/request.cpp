@@ -7,6 +7,7 @@
 #include <kj/encoding.h>
 
 #include <troupe/base/endpoint.hpp>
+#include "base/url.hpp"
 #include "gateway/http/request.hpp"
 
 namespace troupe::gateway {
@@ -62,9 +63,9 @@ bool read_path(std::string_view path, request& into) {
 }
 
 std::optional<reply> read_url(kj::StringPtr url, request& into) {
-  const auto query_start = view(url).find('?');
-  if (read_path(view(url).substr(0, query_start), into)) {
-    if (query_start == std::string_view::npos) return std::nullopt;
+  const auto path = without_query(view(url));
+  if (read_path(path, into)) {
+    if (path.size() == url.size()) return std::nullopt;
     auto parsed = kj::Url::tryParse(url, kj::Url::HTTP_REQUEST);
     KJ_IF_MAYBE (where, parsed) return read_query(*where, into);
   }

@@ -5,6 +5,7 @@
 
 #include <troupe/base/ids.hpp>
 #include "base/json_writer.hpp"
+#include "base/url.hpp"
 #include "telemetry/exporters/otlp.hpp"
 
 namespace troupe::telemetry {
@@ -64,10 +65,9 @@ std::string otlp_of(const std::vector<span>& spans, const span_origin& from) {
 }
 
 std::string traces_url(const std::string& url) {
-  const auto host = url.find("://") + 3;
-  const auto path = url.find('/', host);
-  const bool has_path = path != std::string::npos && path + 1 < url.size();
-  return has_path ? url : url.substr(0, path) + "/v1/traces";
+  const auto parts = parse_http_url(url);
+  if (!parts || parts->target.size() > 1) return url;
+  return std::string(parts->origin) + "/v1/traces";
 }
 
 }  // namespace troupe::telemetry

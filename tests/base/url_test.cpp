@@ -1,0 +1,19 @@
+// Splitting URLs.
+#include <doctest/doctest.h>
+
+#include "base/url.hpp"
+
+using namespace troupe;
+
+TEST_CASE("an HTTP URL splits into origin and target") {
+  const auto url = parse_http_url("https://otel:4318/v1/traces?key=1").value();
+  CHECK((url.origin == "https://otel:4318"));
+  CHECK((url.target == "/v1/traces?key=1"));
+  CHECK((without_query(url.target) == "/v1/traces"));
+  CHECK(parse_http_url("http://otel").value().target.empty());
+}
+
+TEST_CASE("an HTTP URL needs a scheme and a host, and has no whitespace") {
+  for (const char* url : {"", "otel:4318", "ftp://otel", "http://", "http:///v1", "http://otel/a\r\nb"})
+    CHECK_FALSE(parse_http_url(url).has_value());
+}
