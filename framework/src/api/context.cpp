@@ -1,15 +1,63 @@
+#include <list>
+#include <memory>
+#include <mutex>
 #include <utility>
 
 #include "runtime/clock.hpp"
 #include <troupe/base/ids.hpp>
 #include "rpc/log_context.hpp"
 #include <troupe/context.hpp>
-#include "api/cancellation_scope.hpp"
+#include <troupe/detail/router/channel.hpp>
+#include <troupe/detail/runtime/adaptive_mutex.hpp>
+#include <troupe/detail/wire/pool_allocator.hpp>
 #include "api/handler_host.hpp"
 #include "server/incoming_request.hpp"
 #include <troupe/detail/server/result_stream.hpp>
 
 namespace troupe {
+
+/// The read-only calls that the handler of a read-only request has made. If the caller cancels the request,
+/// they are cancelled too. Calls that change state always run to completion.
+class cancellation_scope final : public server::cancellation_listener, public wire::recycled {
+ public:
+  /// In its handler's turn. It may be yet to be made, at `port`.
+  void add(const router::call_ptr& call, const std::shared_ptr<router::channel>& port);
+  /// The handler has ended.
+  void forget();
+
+  void on_cancelled(const server::incoming_request& request) override;
+
+ private:
+  struct read {
+    std::weak_ptr<router::outgoing_call> call;
+    std::shared_ptr<router::channel> port;
+  };
+
+  runtime::adaptive_mutex mutex_;
+  std::list<read, wire::recycling_allocator<read>> all_;
+};
+
+void cancellation_scope::add(const router::call_ptr& call, const std::shared_ptr<router::channel>& port) {
+  const std::lock_guard lock(mutex_);
+  // Two are looked at for each that comes: so a handler that asks for ever keeps few that are over.
+  for (int i = 0; i < 2 && !all_.empty(); ++i)
+    all_.front().call.expired() ? all_.pop_front() : all_.splice(all_.end(), all_, all_.begin());
+  all_.push_back({call, port});
+}
+
+void cancellation_scope::forget() {
+  const std::lock_guard lock(mutex_);
+  all_.clear();
+}
+
+void cancellation_scope::on_cancelled(const server::incoming_request& request) {
+  // They have the same deadline, and who does not answer by then is to be judged for it.
+  if (request.is_callers_time_up(runtime::now())) return;
+  const std::lock_guard lock(mutex_);
+  for (const auto& each : all_)
+    if (auto call = each.call.lock()) each.port->withdraw(std::move(call));
+  all_.clear();
+}
 
 context::context(server::request_ptr request, const std::shared_ptr<router::channel>& port,
                  handler_host& host)

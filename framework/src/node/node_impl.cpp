@@ -11,7 +11,8 @@
 #include "node/ask_actor.hpp"
 #include "node/node_impl.hpp"
 #include "node/keyring_loader.hpp"
-#include "node/membership_adapter.hpp"
+#include "router/node_change.hpp"
+#include <troupe/membership/swim/member.hpp>
 #include "telemetry/logging/stderr_sink.hpp"
 #include <troupe/detail/api/exception_message.hpp>
 #include "net/process.hpp"
@@ -41,6 +42,25 @@ node_id id_of(const node_options& options, const std::optional<security::credent
   // It may not know yet which cluster it looks at; its certificate does.
   return own ? wire::observer_id_of(own->who.cluster, options.name, &own->who)
              : wire::observer_id_of(options.cluster, options.name);
+}
+
+/// Translates a gossip member into the router's view of a node. Neither module depends on the other.
+router::node_change node_change_of(const membership::member& who) {
+  router::node_view view;
+  view.self = who.self;
+  view.name = who.name;
+  view.address = to_string(who.address);
+  view.zone = who.document.zone;
+  // Only what is certain excludes a node: a wrong suspicion must be cheap.
+  const auto gone = who.state == membership::state::dead || who.state == membership::state::left;
+  view.status = gone                                     ? router::node_status::gone
+                : who.mode == membership::mode::draining ? router::node_status::draining
+                                                         : router::node_status::serving;
+  view.suspected = who.state == membership::state::suspect;
+  view.degraded = who.degraded || who.worker_lag > 0;
+  for (const auto& service : who.document.services)
+    view.services.push_back({service.name, service.weight, service.methods});
+  return {std::move(view), who.address};
 }
 
 std::shared_ptr<spdlog::logger> make_log(const node_options& options) {

@@ -34,7 +34,7 @@ enum class score_term : std::size_t {
   /// Queued requests beyond four per worker count at the median service time instead of service_i.
   ///
   /// service_i: its worker time per request as reported, fading toward the median with
-  /// options::latency_decay, by as much as such differences last (latency_predictability.hpp).
+  /// options::latency_decay, by as much as such differences last (latency_predictability).
   /// R_i: requests there that want a worker, ours and others'.
   /// awaited_i: what handlers of the method await there beside their work, the median. It is the same
   /// for all replicas but outliers (suspend_time_estimator.hpp).

@@ -62,7 +62,7 @@ class method_stats {
   /// Replicas have come or gone: the medians are to be refreshed at the next look.
   void forget() { refreshed_ = -1; }
   bool is_due(double seconds, double every) const { return refreshed_ < 0 || seconds - refreshed_ >= every; }
-  /// What is usual, as of now; `trust` of latency_predictability.hpp. A pass over all replicas; `scratch` is overwritten.
+  /// What is usual, as of now; `trust` of latency_predictability. A pass over all replicas; `scratch` is overwritten.
   void refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all, double seconds,
                std::vector<double>& scratch);
   /// What is taken at every look.

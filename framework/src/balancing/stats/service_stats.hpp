@@ -2,12 +2,13 @@
 // answer say. It knows no policy and chooses nobody.
 //
 // Per replica: replica_stats.hpp; per method group: method_stats.hpp; of all together: fleet_baseline.hpp and
-// latency_predictability.hpp. What follows from all that for one replica at one moment: cost_model.hpp.
+// latency_predictability. What follows from all that for one replica at one moment: cost_model.hpp.
 //
 // Cost: what an event touches is one replica's record. What needs all of them (medians) is refreshed every
 // 10 ms, by the first look after that.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -19,10 +20,35 @@
 #include <troupe/balancing/options.hpp>
 #include <troupe/balancing/replica.hpp>
 #include "balancing/stats/replica_stats.hpp"
-#include "balancing/stats/latency_predictability.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
 
 namespace troupe::balancing {
+
+/// Measures how well a replica's recorded speed predicts its next report, as a regression slope. Near 0, the
+/// differences between replicas are noise or change faster than reports arrive, and the score ignores them.
+class latency_predictability {
+ public:
+  /// Both as multiples of the usual service time: what was expected, this trust left out, and what one more
+  /// request took.
+  void learn(double held, double heard) {
+    constexpr double kept = 1 - 1 / memory;
+    const double before = std::min(held - 1, difference_max);
+    const double after = std::min(heard - 1, difference_max);
+    foretold_ = foretold_ * kept + before * after;
+    held_ = held_ * kept + before * before;
+  }
+
+  /// In [0, 1]; 1 until there is reason to doubt.
+  double value() const { return std::clamp((foretold_ + prior) / (held_ + prior), 0., 1.); }
+
+ private:
+  static constexpr double memory = 500;  // reports
+  static constexpr double prior = 1;     // squared relative differences: at first, what is heard is believed
+  static constexpr double difference_max = 4;
+
+  double foretold_ = 0;  // fading sums: what is held times what is heard then,
+  double held_ = 0;      // and what is held squared
+};
 
 class service_stats {
  public:
