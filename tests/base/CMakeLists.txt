@@ -3,7 +3,6 @@ troupe_add_test(base
     deadline_set_test.cpp
     method_metrics_test.cpp
     endpoint_test.cpp
-    exp_decay_test.cpp
     field_count_test.cpp
     hash_test.cpp
     ids_test.cpp

@@ -1,8 +1,8 @@
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "admission/service_time_estimator.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::admission {
 
@@ -47,7 +47,7 @@ void service_time_estimator::count(double work, time_point now) {
   if (served_ < few && work > 0)
     spent_ = std::min(spent_, outlier * work * served_);  // it was the first that were unusual
   const double idle = std::max(to_seconds(now - counted_), 0.);
-  const double kept = (1 - 1 / memory) * exp_decay(idle / memory_seconds);
+  const double kept = (1 - 1 / memory) * std::exp(-idle / memory_seconds);
   counted_ = std::max(counted_, now);
   spent_ = spent_ * kept + work;
   served_ = served_ * kept + 1;
@@ -69,7 +69,7 @@ duration service_time_estimator::service_time(time_point now) const {
 }
 
 duration service_time_estimator::queue_delay(time_point now) const {
-  return from_seconds(wait_ * exp_decay(to_seconds(service_age(now)) / memory_seconds));
+  return from_seconds(wait_ * std::exp(-to_seconds(service_age(now)) / memory_seconds));
 }
 
 duration service_time_estimator::service_age(time_point now) const {

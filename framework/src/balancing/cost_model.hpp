@@ -5,20 +5,20 @@
 #pragma once
 
 #include <algorithm>
+#include <cmath>
 
 #include "balancing/stats/suspend_time_estimator.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include <troupe/balancing/options.hpp>
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/replica_stats.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
 /// Others' requests there: as reported, fading toward the median of all.
 inline double expected_others(const replica_stats& of, const pick_baseline& at) {
   if (of.reported < 0) return at.others_median;
-  const double kept = at.news_kept * exp_decay((at.seconds - of.reported) * at.report_fading);
+  const double kept = at.news_kept * std::exp(-(at.seconds - of.reported) * at.report_fading);
   return of.others * kept + at.others_median * (1 - kept);
 }
 
@@ -43,7 +43,7 @@ inline double expected_depth(const replica_stats& of, const pick_baseline& at) {
 inline double service_kept(const replica_stats& of, double memory, double seconds) {
   // Faster than e^-x in the end: at little load nobody would try it before nothing is left of the difference.
   const double age = std::max(seconds - of.service_at, 0.) / memory;
-  return exp_decay(age * (1 + age / 4));
+  return std::exp(-age * (1 + age / 4));
 }
 
 /// A mean request's, as of `seconds`; by as much as differences are trusted.
@@ -59,14 +59,14 @@ inline double expected_path(const replica_stats& of, double usual, double second
   constexpr double samples_many = 10;  // what fewer say is forgotten sooner, in proportion
   if (of.is_unseen()) return usual;
   const double lasts = memory * std::clamp(of.samples / samples_many, .1, 1.);
-  const double kept = exp_decay((seconds - of.last_answer) / lasts);
+  const double kept = std::exp(-(seconds - of.last_answer) / lasts);
   return of.path * kept + usual * (1 - kept);
 }
 
 /// The await time of a replica that is an outlier. It decays toward the median without new samples, and
 /// one short sample is enough to try the replica again.
 inline double expected_awaited(const suspend_time_estimator& of, const pick_baseline& at) {
-  const double kept = exp_decay((at.seconds - of.noted) / at.memory);
+  const double kept = std::exp(-(at.seconds - of.noted) / at.memory);
   return at.awaited + std::max(std::min(of.median.value(), of.last) - at.awaited, 0.) * kept;
 }
 

@@ -1,9 +1,9 @@
 #include <algorithm>
+#include <cmath>
 
 #include "balancing/cost_model.hpp"
 #include "balancing/stats/quantile.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
@@ -20,7 +20,8 @@ constexpr double hot_waiting = 1;        // requests waiting per worker, beyond 
 
 void fleet_baseline::learn_path(double left, double seconds) {
   ++path_samples_;
-  const double part = std::max(1 - exp_decay((seconds - path_counted_) / baseline_path_decay), 1 / path_samples_);
+  const double part =
+      std::max(1 - std::exp(-(seconds - path_counted_) / baseline_path_decay), 1 / path_samples_);
   path_counted_ = seconds;
   path_ += (left - path_) * part;
 }
@@ -74,7 +75,7 @@ void fleet_baseline::refresh(std::span<const replica_stats> all, double decay, d
 // How many of the others' calls follow ours, the reports tell.
 void fleet_baseline::learn_scale(double own, double all, double seconds) {
   const double sample = 1 + followers * (std::clamp(all / own, 1., 100.) - 1);
-  const double kept = exp_decay((seconds - scaled_at_) / scale_fading);
+  const double kept = std::exp(-(seconds - scaled_at_) / scale_fading);
   own_scale_ = own_scale_ * kept + sample * (1 - kept);
   scaled_at_ = seconds;
 }

@@ -1,8 +1,8 @@
 #include <algorithm>
+#include <cmath>
 
 #include "balancing/stats/method_stats.hpp"
 #include "balancing/stats/quantile.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
@@ -45,7 +45,7 @@ void method_stats::learn(const timing& of, time_point now, double seconds) {
   } else if (successes_ > 0) {
     round_trip_.record(std::max(of.trip, from_seconds(at_.success_latency + awaited_usual_.value())), now);
   }
-  const double kept = exp_decay((seconds - weighed_) / method_fading);
+  const double kept = std::exp(-(seconds - weighed_) / method_fading);
   weighed_ = seconds;
   served_ = served_ * kept + of.served;
   usually_served_ = usually_served_ * kept + of.usually;
@@ -92,7 +92,7 @@ void method_stats::refresh(const fleet_baseline& of, double trust, std::span<con
   at_.report_fading = 1 / std::clamp(report_spans * median_there, report_fading_min, report_fading_max);
   at_.others_median = of.others_median();
   at_.own_scale = of.own_scale();
-  at_.news_kept = exp_decay(std::max(at_.path, 0.) / median_there);
+  at_.news_kept = std::exp(-std::max(at_.path, 0.) / median_there);
   at_.memory = of.memory();
   at_.path_least = of.path_least();
   at_.trust = trust;

@@ -2,7 +2,6 @@
 #include <cmath>
 
 #include "balancing/stats/outcome_counts.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
@@ -14,7 +13,7 @@ constexpr std::uint32_t doublings_max = 3;
 
 /// Of a count, `seconds` later.
 double left(double seconds, const options& settings) {
-  return exp_decay(seconds * ln2 / to_seconds(settings.success_half_life));
+  return std::exp(-seconds * ln2 / to_seconds(settings.success_half_life));
 }
 
 }  // namespace
@@ -43,7 +42,7 @@ double outcome_counts::success(const pick_baseline& at, const options& settings)
   // longer.
   const double surprise = std::max(0., 1 - (1 - at.success) / common_failures);
   const double lasts = to_seconds(settings.doubt) * std::exp2(std::min(streak, doublings_max) - 1.);
-  return smoothed * (1 - .5 * surprise * exp_decay((at.seconds - failed) / lasts));
+  return smoothed * (1 - .5 * surprise * std::exp(-(at.seconds - failed) / lasts));
 }
 
 double outcome_counts::excess_errors(const pick_baseline& at, const options& settings) const {

@@ -1,7 +1,7 @@
 #include <algorithm>
+#include <cmath>
 
 #include "balancing/stats/replica_stats.hpp"
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
@@ -43,7 +43,7 @@ bool replica_stats::take_load(const rpc::load_report& load, asked_by why, double
 void replica_stats::fold_service(double sample, double usual, double decay, double seconds) {
   const double bounded = std::clamp(sample, slowness_min * usual, slowness_max * usual);
   if (service <= 0) service = bounded;
-  const double kept = exp_decay((seconds - service_at) / decay);
+  const double kept = std::exp(-(seconds - service_at) / decay);
   const double excess = bounded / 2 - service;
   const double fresh = std::max(1 - kept, 1. / (samples + 1));
   service += excess > 0 && samples > 1 ? rise * excess : fresh * (bounded - service);

@@ -9,9 +9,9 @@
 // is in cost_model.hpp. Times are seconds since the evidence began.
 #pragma once
 
+#include <cmath>
 #include <cstdint>
 
-#include "base/exp_decay.hpp"
 #include <troupe/detail/rpc/load_report.hpp>
 
 namespace troupe::balancing {
@@ -43,7 +43,7 @@ struct alignas(64) replica_stats {
   /// The share of its capacity that is still cut for overload.
   double capacity_cut(double seconds) const {
     constexpr double shed_fading = 1;  // s
-    return shed * exp_decay((seconds - shed_at) / shed_fading);
+    return shed * std::exp(-(seconds - shed_at) / shed_fading);
   }
 
   void began(double seconds);

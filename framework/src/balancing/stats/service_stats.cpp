@@ -1,9 +1,9 @@
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "balancing/stats/service_stats.hpp"
 #include "balancing/cost_model.hpp"
-#include "base/exp_decay.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {
@@ -198,7 +198,7 @@ double service_stats::service_reported(replica_stats& it, const attempt_result& 
   const double wait = to_seconds(exact ? spent.waited : how.load->queue_delay);
   const double left = trip - wait - to_seconds(exact ? spent.worked : how.load->service_time);
   const double since = it.is_unseen() ? 1e9 : seconds - it.last_answer;
-  const double fresh = std::max(1 - exp_decay(since / path_fading), 1. / it.samples);
+  const double fresh = std::max(1 - std::exp(-since / path_fading), 1. / it.samples);
   it.path = expected_path(it, baseline_.path(), seconds, baseline_.memory()) * (1 - fresh) + left * fresh;
   baseline_.learn_path(left, seconds);
   if (told) return to_seconds(spent.worked);

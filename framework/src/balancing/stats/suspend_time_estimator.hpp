@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/exp_decay.hpp"
 #include "base/running_median.hpp"
 
 namespace troupe::balancing {
@@ -24,7 +23,7 @@ struct suspend_time_estimator {
   /// 64 samples if that is more.
   void note(double awaited, double best_median, double memory, double seconds) {
     constexpr double tolerance = 1.25, noise = 1e-4, samples_min = 64;
-    const double kept = std::max(exp_decay((seconds - noted) / memory), 1 - 1 / samples_min);
+    const double kept = std::max(std::exp(-(seconds - noted) / memory), 1 - 1 / samples_min);
     samples = samples * kept + 1;
     long_samples = long_samples * kept + (awaited > tolerance * best_median + noise ? 1 : 0);
     median.add(awaited);

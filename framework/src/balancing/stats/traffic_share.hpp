@@ -1,11 +1,11 @@
 // Which part of a service's picks each replica had in the last ten seconds or so: for whoever asks why.
 #pragma once
 
+#include <cmath>
 #include <cstdint>
 #include <vector>
 
 #include <troupe/balancing/replica.hpp>
-#include "base/exp_decay.hpp"
 
 namespace troupe::balancing {
 
@@ -36,7 +36,7 @@ class traffic_share {
   };
   static double recent(const count& of, double seconds) {
     constexpr double share_fading = 10;  // s
-    return of.picks * exp_decay((seconds - of.at) / share_fading);
+    return of.picks * std::exp(-(seconds - of.at) / share_fading);
   }
 
   std::vector<count> counts_;
