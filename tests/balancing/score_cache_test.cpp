@@ -172,12 +172,12 @@ TEST_CASE("what changes with time is scored anew in turn, everybody within the a
     for (const auto i : it.list.all()) count += it.score(i) == before ? 1 : 0;
     return count;
   };
-  const auto until = it.now + it.settings.score_age;
-  it.now += it.settings.score_age / 10;
+  const auto until = it.now + score_cache::score_age;
+  it.now += score_cache::score_age / 10;
   it.list.refresh(it.at());
   CHECK(old_ones() > 80);
   while (it.now <= until) {
-    it.now += it.settings.score_age / 10;
+    it.now += score_cache::score_age / 10;
     it.list.refresh(it.at());
   }
   CHECK(old_ones() == 0);

@@ -165,7 +165,7 @@ TEST_CASE("of a program that declares nothing, a node's options are known when t
   };
   CHECK(has(read({"--lsten", "x"}).error().text, "there is no option '--lsten'; did you mean '--listen'?"));
   CHECK(has(read({"--keyrng=x"}).error().text, "did you mean '--keyring'?"));
-  CHECK(has(read({"--balance.tei=1"}).error().text, "did you mean '--balance.tie'?"));
+  CHECK(has(read({"--balance.warm-op=1s"}).error().text, "did you mean '--balance.warm-up'?"));
   const auto said = read({"--colour", "red", "word", "-5"});
   REQUIRE(said);
   CHECK(said->arguments == std::vector<std::string>{"--colour", "red", "word", "-5"});

@@ -104,7 +104,7 @@ std::string dashed(std::string name) {
 }  // namespace
 
 TEST_CASE("every option arrives from a file and from the command line, in both spellings") {
-  REQUIRE(option_registry().size() > 110);
+  REQUIRE(option_registry().size() > 90);
   for (const auto& each : option_registry()) {
     CAPTURE(each.name);
     const auto usual = value_in(each, {});
@@ -171,7 +171,14 @@ TEST_CASE("every option of balance and retry arrives for one service, and for no
       ++checked;
     }
   }
-  CHECK(checked > 70);
+  CHECK(checked > 25);
+}
+
+TEST_CASE("internal members cannot be set by a file, the command line or --service") {
+  CHECK_FALSE(read_file("[membership]\nnacks = false\n"));
+  CHECK_FALSE(read_file("[service.\"a.B\"]\nretry.backoff_min = \"1ms\"\n"));
+  CHECK(find_option("balance.tie") == nullptr);
+  CHECK_FALSE(read_with_book({"--service", "a.B:balance.tie=0.1"}));
 }
 
 TEST_CASE("policy and aperture of one service arrive, whichever way they are said") {
@@ -205,17 +212,17 @@ TEST_CASE("every option of hosting arrives for one service, over what the progra
 
 TEST_CASE("of two that say the same the command line counts, whatever the file says of the profile") {
   const auto path =
-      written("[node]\nprofile = \"lan\"\n[membership]\nprobe_period = \"700ms\"\nnacks = false\n");
+      written("[node]\nprofile = \"lan\"\n[membership]\nprobe_period = \"700ms\"\ngossip_fanout = 5\n");
   const auto options = good(read_with_book({"--config", path, "--membership.probe-period", "800ms"}));
   const auto local = good(read_with_book({"--config", path, "--profile", "local"}));
   std::remove(path.c_str());
   auto expected = membership::options{};
   expected.probe_period = 800ms;
-  expected.nacks = false;
+  expected.gossip_fanout = 5;
   CHECK(membership_of(options) == expected);
   // Those that nobody named are the profile's.
   expected = membership::options::local();
   expected.probe_period = 700ms;
-  expected.nacks = false;
+  expected.gossip_fanout = 5;
   CHECK(membership_of(local) == expected);
 }

@@ -211,7 +211,8 @@ void add_balance_verb(CLI::App& to, std::function<void()>& chosen, traffic_reade
   verb->add_flag("--quick", what->quick, "one seed, a fifth of the time where nothing happens at set times");
   verb->add_option("--set", what->settings,
                    "an option of balance, for ours, or of retry or routing, for the whole router: "
-                   "cost_floor=2ms, ejection.first=2s (framework/docs/options.md)")
+                   "cost_floor=2ms, ejection.first=2s (framework/docs/options.md, and the internal members "
+                   "of the option structs)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   if (read != nullptr) {
@@ -253,7 +254,8 @@ void add_membership_verb(CLI::App& to, std::function<void()>& chosen) {
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
   verb->add_option("--set", what->settings,
-                   "an option of membership, such as suspicion_alpha=3 (framework/docs/options.md)")
+                   "an option of membership, such as suspicion_alpha=3 (framework/docs/options.md, and the "
+                   "internal members of membership::options)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   verb->footer(

@@ -20,9 +20,11 @@ using settings = std::map<std::string, double>;
 
 class option_names {
  public:
-  /// The options of a list; `home` gives the struct that they are of within what `apply` changes.
+  /// Adds the options of a list, including the internal ones. `home` returns their struct within the object
+  /// that `apply` changes.
   template <class Struct>
   void add(const option_list<Struct>& list, void* (*home)(void* object)) {
+    for (const auto& each : list.internal) entries_.push_back({list.full_name(each), &each, home});
     for (const auto& each : list.options) entries_.push_back({list.full_name(each), &each, home});
   }
 

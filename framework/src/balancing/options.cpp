@@ -27,51 +27,22 @@ constexpr double many = 1'000'000;
 constexpr std::array all_of_ejection = {
     option_of<&ejection_options::failures_max>("failures_max", between(1, many),
                                                "Failures in a row after which a replica is ejected."),
-    option_of<&ejection_options::requests_min>("requests_min", between(1, many),
-                                               "Outcomes before a success rate means anything."),
-    option_of<&ejection_options::success_min>(
-        "success_min", above(0).up_to(1), "A replica is ejected for its success rate only below this one."),
-    option_of<&ejection_options::sigmas>("sigmas", above(0),
-                                         "And only when it is so many standard deviations below its peers."),
-    option_of<&ejection_options::slow_factor>(
-        "slow_factor", above(1),
-        "A replica is ejected that is so many times slower than usual at "
-        "its load, as often in a row as failures_max says."),
-    option_of<&ejection_options::slow_floor>("slow_floor", at_least(0s),
-                                             "Added to what is usual, before that."),
     option_of<&ejection_options::first>("first", above(0s),
                                         "How long a replica is out; doubled at each ejection that follows "
                                         "within the longest."),
     option_of<&ejection_options::longest>("longest", above(0s), "How long at most; not below the first."),
-    option_of<&ejection_options::jitter>("jitter", at_least(0).below(1),
-                                         "The share of the time out that is random."),
 };
-static_assert(covers<ejection_options>(all_of_ejection));
+
+constexpr std::array ejection_internal_table = {
+    internal_option<&ejection_options::requests_min>("requests_min", between(1, many)),
+    internal_option<&ejection_options::success_min>("success_min", above(0).up_to(1)),
+    internal_option<&ejection_options::sigmas>("sigmas", above(0)),
+    internal_option<&ejection_options::slow_factor>("slow_factor", above(1)),
+    internal_option<&ejection_options::jitter>("jitter", at_least(0).below(1)),
+};
+static_assert(covers<ejection_options>(all_of_ejection, ejection_internal_table.size()));
 
 constexpr std::array balancing_option_table = {
-    option_of<&options::cost_floor>("cost_floor", at_least(0s),
-                                    "Added to every expected cost before costs are compared; a usual cost at "
-                                    "most, and a quarter of this at least."),
-    option_of<&options::latency_decay>("latency_decay", above(0s), "How long a slow answer is remembered."),
-    option_of<&options::success_half_life>("success_half_life", above(0s),
-                                           "After so long an outcome counts half."),
-    option_of<&options::doubt>("doubt", at_least(0s),
-                               "Where failures are rare, one makes the next calls go elsewhere for about so "
-                               "long; doubled for each that follows without a success between."),
-    option_of<&options::success_prior>("success_prior", above(0).in("outcomes"),
-                                       "The mean of all replicas counts as so many of each."),
-    option_of<&options::score_age>("score_age", above(0s),
-                                   "What changes with time alone may be so old in a score, unless picks are "
-                                   "so few that 64 made anew by each do not keep up."),
-    option_of<&options::probes_per_call>(
-        "probes_per_call", between(0, 3),
-        "Asks for a load report, beyond those in answers; 0: none. A request "
-        "that comes back counts as one."),
-    option_of<&options::bounce_cost>(
-        "bounce_cost", at_least(0s),
-        "A request goes back from a replica that is fuller than was thought where "
-        "that saves more than this, and more than the way; hours: it never does."),
-    option_of<&options::tie>("tie", at_least(0).below(1), "Scores this close to the lowest count as equal."),
     option_of<&options::warm_up>("warm_up", at_least(0s),
                                  "From a quarter of its capacity to all of it, after a return."),
     option_of<&options::affinity_load_max>(
@@ -79,13 +50,25 @@ constexpr std::array balancing_option_table = {
         "A key's owner keeps it up to this multiple of the mean load; where the key "
         "decides, also up to what chance alone brings it to."),
 };
-static_assert(covers<options>(balancing_option_table, 2));  // weight and ejection have their own
+
+constexpr std::array balancing_internal_table = {
+    internal_option<&options::cost_floor>("cost_floor", at_least(0s)),
+    internal_option<&options::latency_decay>("latency_decay", above(0s)),
+    internal_option<&options::success_prior>("success_prior", above(0).in("outcomes")),
+    internal_option<&options::probes_per_call>("probes_per_call", between(0, 3)),
+    internal_option<&options::bounce_cost>("bounce_cost", at_least(0s)),
+    internal_option<&options::tie>("tie", at_least(0).below(1)),
+};
+// The other members are weight and ejection, which have their own lists.
+static_assert(covers<options>(balancing_option_table, balancing_internal_table.size() + 2));
 
 }  // namespace
 
 option_list<weights> weights::list() { return {"balance.weight", all_weights}; }
-option_list<ejection_options> ejection_options::list() { return {"balance.ejection", all_of_ejection}; }
-option_list<options> options::list() { return {"balance", balancing_option_table}; }
+option_list<ejection_options> ejection_options::list() {
+  return {"balance.ejection", all_of_ejection, ejection_internal_table};
+}
+option_list<options> options::list() { return {"balance", balancing_option_table, balancing_internal_table}; }
 
 result<void> options::validate() const {
   if (auto sound = weights::list().check(weight); !sound) return sound;

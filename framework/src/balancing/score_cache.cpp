@@ -54,7 +54,7 @@ void score_cache::refresh(const replica_estimates& at) {
   changed_.clear();
   const auto size = static_cast<double>(all_.size());
   const double before = turned_;
-  turned_ += std::min({size, size * since / to_seconds(at.settings().score_age), rescored_max});
+  turned_ += std::min({size, size * since / to_seconds(score_age), rescored_max});
   for (auto turn = static_cast<std::size_t>(before); turn < static_cast<std::size_t>(turned_); ++turn) {
     const replica_index i = all_[turn % all_.size()];
     scores_.set(i, at.computed_score(i));

@@ -2,7 +2,7 @@
 // looks at what has changed and not at everybody.
 //
 // A replica that something happened to is scored anew by the next pick; what changes with time alone is
-// scored anew in rotation, so that no score is older than options::score_age. Where there are many replicas
+// scored anew in rotation, so that no score is older than `score_age`. Where there are many replicas
 // for few picks it may be: a pick scores 64 in turn at most. After a second without a pick, or when anybody's
 // standing or ejection has changed, the list is made anew.
 #pragma once
@@ -21,6 +21,9 @@ namespace troupe::balancing {
 
 class score_cache {
  public:
+  /// The longest time for which a score is reused. A lower value makes picks more expensive.
+  static constexpr duration score_age = 5ms;
+
   /// Somebody came, went, or stands otherwise than before.
   void forget() { known_ = false; }
   /// Something happened to `replica`. Each once until the next look.

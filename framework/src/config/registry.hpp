@@ -1,7 +1,7 @@
 // Every option of a node by its full name, wherever it lives: what files, command lines, help texts and the
 // page of options are made of.
 //
-// The node's own options have no dot: "listen". Those of a room have its name before them: "balance.tie".
+// The node's own options have no dot: "listen". Those of a room have its name before them: "retry.throttle".
 #pragma once
 
 #include <span>

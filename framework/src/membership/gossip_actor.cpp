@@ -12,6 +12,8 @@ namespace troupe::membership {
 namespace {
 
 constexpr duration look_period = std::chrono::milliseconds(500);
+/// How often an observer fetches the member list.
+constexpr duration observe_period = std::chrono::milliseconds(500);
 constexpr duration first_observe_pause = std::chrono::milliseconds(10);
 /// An observer has lost contact when every member that it knows, or this many in a row, did not respond.
 constexpr std::size_t unanswered_observations_max = 8;
@@ -308,7 +310,7 @@ void gossip_actor::bar(error why) {
 void gossip_actor::observe_again(time_point now) {
   const auto doublings = std::min<std::size_t>(observations_.count, 10);
   due_.set(deadline::observe,
-           now + std::min(options_.periods.observe_period, first_observe_pause * (1 << doublings)));
+           now + std::min(observe_period, first_observe_pause * (1 << doublings)));
   // Seeds first, then everyone they named: an observer outlives its seed.
   auto candidates = seeds_.addresses();
   for (const auto& [id, who] : join_handshake_.seen.members())

@@ -54,7 +54,7 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::p
   /// The seeds are added, and asked at once, also by a node that is among others: that joins two clusters of
   /// one name.
   void join(std::vector<std::string> seeds);
-  /// `left` runs once enough peers have acknowledged it, or membership::options::leave_limit has passed.
+  /// `left` runs once enough peers have acknowledged it, or graceful_leave::leave_limit has passed.
   void leave(std::function<void()> left);
   void stop(std::function<void()> ended);
   /// A peer's message of a sync, on the link of that number; `answer` is called on the event loop's thread.

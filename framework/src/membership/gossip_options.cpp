@@ -11,8 +11,6 @@ constexpr std::array gossip_option_table = {
         "resolve_period", between(1s, 1h),
         "How often seed names are resolved again. After losing contact with all members, a node resolves "
         "them at once and backs off to this period."),
-    option_of<&asking_periods::observe_period>("observe_period", between(10ms, 1min),
-                                               "How often an observer asks a member for what it knows."),
 };
 static_assert(covers<asking_periods>(gossip_option_table));
 

@@ -9,14 +9,6 @@ namespace {
 constexpr double gibibyte = 1 << 30;
 
 constexpr std::array link_limit_option_table = {
-    option_of<&link_limits::high_water>("high_water", between(4096, 4 * gibibyte).in("bytes"),
-                                        "Waiting for the kernel on one link, from which it takes no more "
-                                        "frames."),
-    option_of<&link_limits::low_water>("low_water", between(0, 4 * gibibyte).in("bytes"),
-                                       "At which a congested link takes frames again; below high_water."),
-    option_of<&link_limits::long_high_water>("long_high_water", between(4096, 64 * gibibyte).in("bytes"),
-                                             "Of long answers waiting on one link, from which its caller is "
-                                             "not read from until half of it has left."),
     option_of<&link_limits::age_max>(
         "age_max", between(100ms, 24h),
         "As old as this, a link gives its place to a new one, on which both sides "
@@ -26,11 +18,21 @@ constexpr std::array link_limit_option_table = {
         "Whether nodes of one machine speak by Unix sockets, which is faster; else by "
         "TCP, as with all others."),
 };
-static_assert(covers<link_limits>(link_limit_option_table, 1));  // frames
+
+constexpr std::array link_limit_internal_table = {
+    internal_option<&link_limits::high_water>("high_water", between(4096, 4 * gibibyte).in("bytes")),
+    internal_option<&link_limits::low_water>("low_water", between(0, 4 * gibibyte).in("bytes")),
+    internal_option<&link_limits::long_high_water>("long_high_water",
+                                                   between(4096, 64 * gibibyte).in("bytes")),
+};
+// The other member is frames, which has its own list.
+static_assert(covers<link_limits>(link_limit_option_table, link_limit_internal_table.size() + 1));
 
 }  // namespace
 
-option_list<link_limits> link_limits::list() { return {"links", link_limit_option_table}; }
+option_list<link_limits> link_limits::list() {
+  return {"links", link_limit_option_table, link_limit_internal_table};
+}
 
 result<void> link_limits::validate() const {
   if (auto sound = wire::frame_limits::list().check(frames); !sound) return sound;

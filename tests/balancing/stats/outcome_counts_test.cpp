@@ -14,7 +14,7 @@ using end = outcome_counts::end;
 /// One replica, ten calls a second.
 struct counts_fixture {
   void play(int calls, end how) {
-    for (int i = 0; i < calls; ++i) counts.count(how, settings, at.seconds += .1);
+    for (int i = 0; i < calls; ++i) counts.count(how, at.seconds += .1);
   }
   /// What is thought of it `later`, in seconds.
   double success(double later = 0) const {

@@ -51,7 +51,7 @@ TEST_CASE("a farewell is over after its limit, and at once where nobody is there
   leaver s;
   CHECK(s.one.is_over());  // none has begun
   s.one.begin(s.at());
-  const auto limit = s.now + s.settings.leave_limit;
+  const auto limit = s.now + graceful_leave::leave_limit;
   while (!s.one.is_over()) {
     s.now = s.one.next_deadline();
     CHECK(s.now <= limit);

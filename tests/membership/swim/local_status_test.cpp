@@ -12,7 +12,7 @@ using namespace troupe::membership;
 TEST_CASE("a change is told with a new incarnation, the next one a while later, and none that is none") {
   step_fixture s;
   s.add_up_to(5);
-  local_status says(s.settings, s.now);
+  local_status says(s.now);
   says.restate({}, s.at());
   CHECK(s.table.self().incarnation == 0);
   says.set_worker_lag(2);
@@ -26,7 +26,7 @@ TEST_CASE("a change is told with a new incarnation, the next one a while later, 
   says.set_worker_lag(99);
   says.restate({}, s.at());
   CHECK(s.table.self().incarnation == 1);
-  CHECK(says.next_deadline() == s.now + s.settings.restate_interval);
+  CHECK(says.next_deadline() == s.now + local_status::restate_interval);
   s.now = says.next_deadline();
   CHECK(says.is_due(s.now));
   says.restate({}, s.at());
@@ -38,7 +38,7 @@ TEST_CASE("whom a node loses packets to it says without an event of its own, and
   step_fixture s;
   s.add_up_to(5);
   s.settings.degraded_observers = 1;
-  local_status says(s.settings, s.now);
+  local_status says(s.now);
   says.restate({{3}}, s.at());
   CHECK(s.table.self().who->lossy == std::vector<node_id>{{3}});
   CHECK(s.table.self().who->name == "node-1");
@@ -48,7 +48,7 @@ TEST_CASE("whom a node loses packets to it says without an event of its own, and
 
 TEST_CASE("a node that has left says nothing more of itself") {
   step_fixture s;
-  local_status says(s.settings, s.now);
+  local_status says(s.now);
   s.table.set_state(s.table.self(), state::left, {}, s.random, s.now);
   says.set_worker_lag(1);
   says.restate({}, s.at());

@@ -68,14 +68,15 @@ TEST_CASE("each option of balance and retry can be another one for one service")
 }
 
 TEST_CASE("an option of one service is refused by its name, its value and its bounds") {
-  CHECK(problem("balance.tie", "2") == "option balance.tie is '2': it must be at least 0 and below 1");
+  CHECK(problem("balance.affinity_load_max", "1") ==
+        "option balance.affinity_load_max is '1': it must be above 1");
   CHECK(problem("retry.attempts-max", "9") == "option retry.attempts_max is '9': it must be 1 to 8");
   CHECK(problem("aperture", "many").find("option aperture is 'many': it must be a whole number") == 0);
   CHECK(problem("policy", "round_robbin").find("did you mean 'round_robin'?") != std::string::npos);
   CHECK(problem("weights.lod", "1").find("\"lod\" is no term of the score. There are: barred, ") == 0);
   CHECK(problem("lod", "1").find("'lod' means nothing of a service; there are policy, ") == 0);
   CHECK(problem("lod", "1").find("did you mean 'load'?") != std::string::npos);
-  CHECK(problem("balance.tei", "1").find("did you mean 'balance.tie'?") != std::string::npos);
+  CHECK(problem("balance.warm_op", "1s").find("did you mean 'balance.warm_up'?") != std::string::npos);
   CHECK(problem("calls_max", "5").find("means nothing of a service") != std::string::npos);
 }
 
@@ -102,9 +103,9 @@ TEST_CASE("a weight may exceed the usual ones where the bar is raised as well") 
 }
 
 TEST_CASE("changed options are in a service's line, too") {
-  const auto read = parse_service_options("shop.Cart:balance.tie=.1,load=.5,retry.attempts_max=2");
+  const auto read = parse_service_options("shop.Cart:balance.warm_up=.1s,load=.5,retry.attempts_max=2");
   REQUIRE(read);
-  CHECK(to_text(*read) == "shop.Cart:load=0.5,balance.tie=.1,retry.attempts_max=2");
+  CHECK(to_text(*read) == "shop.Cart:load=0.5,balance.warm_up=.1s,retry.attempts_max=2");
   const auto again = parse_service_options(to_text(*read));
   REQUIRE(again);
   CHECK(to_text(*again) == to_text(*read));

@@ -11,7 +11,7 @@
 //   log_format = "json"
 //
 //   [balance]
-//   tie = 0.05
+//   warm_up = "10s"
 //
 //   [service."shop.Cart"]            # of one service, for every node
 //   policy = "consistent_hash"

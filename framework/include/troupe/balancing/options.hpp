@@ -30,14 +30,20 @@ struct weights {
 /// is ejected when most would be.
 struct ejection_options {
   std::uint32_t failures_max = 5;  // higher: slower to notice, fewer false alarms
+  duration first = 1s;
+  duration longest = 30s;
+
+  // Internal: the members below are not options. They exist for tests and the simulator.
+
+  // A replica is ejected for its success rate if it has at least `requests_min` outcomes, and the rate is
+  // both below `success_min` and `sigmas` standard deviations below that of its peers.
   std::uint32_t requests_min = 20;
   double success_min = .8;
   double sigmas = 1.9;
+  // A replica is ejected if `failures_max` responses in a row are this many times slower than expected.
   double slow_factor = 10;
-  duration slow_floor = 4ms;  // a machine that is busy with something else is late by about so much
-  duration first = 1s;
-  duration longest = 30s;
-  double jitter = .2;  // routers do not return in step
+  // The random share of the ejection time, so that routers do not all return to a replica at once.
+  double jitter = .2;
 
   static option_list<ejection_options> list();
 };
@@ -45,19 +51,24 @@ struct ejection_options {
 struct options {
   weights weight;
   ejection_options ejection;
-  // Differences well below it are the machine's (a cold cache, a wake-up), not the replica's, and choosing by
-  // them would starve whoever is idle.
-  duration cost_floor = 4ms;
-  duration latency_decay = 3s;
-  duration success_half_life = 10s;
-  duration doubt = 10s;
-  double success_prior = 2;
-  duration score_age = 5ms;  // lower: costlier picks
-  double probes_per_call = .5;
-  duration bounce_cost = 500us;
-  double tie = .02;
   duration warm_up = 3s;
   double affinity_load_max = 1.25;
+
+  // Internal: the members below are not options. They exist for tests and the simulator.
+
+  // Added to every expected cost before costs are compared (see cost_scale). Much smaller differences come
+  // from the machine (a cold cache, a wake-up), and choosing by them would starve idle replicas.
+  duration cost_floor = 4ms;
+  // How long a slow response affects the latency estimate.
+  duration latency_decay = 3s;
+  // The weight of the mean success rate of all replicas in each replica's rate, in outcomes.
+  double success_prior = 2;
+  // Load probes per call; 0 disables them. A request that a replica sends back counts as one.
+  double probes_per_call = .5;
+  // A replica that is busier than expected sends a request back if that saves this much plus the round trip.
+  duration bounce_cost = 500us;
+  // Scores this close to the lowest count as equal.
+  double tie = .02;
 
   static option_list<options> list();
   /// Errors: invalid_argument naming the option, its value and its bounds.

@@ -39,7 +39,7 @@ enum class score_term : std::size_t {
   /// awaited_i: what handlers of the method await there beside their work, the median. It is the same
   /// for all replicas but outliers (suspend_time_estimator.hpp).
   /// p_i: smoothed share of successes of the method group, without the errors that it has more of than its
-  /// peers (outcome_counts.hpp), less after a surprising failure (options::doubt).
+  /// peers (outcome_counts.hpp), less after a surprising failure (`doubt_period`).
   /// P = max(p99, 10 medians) of the round trip.
   cost,
   /// u / (1 + u), u = (R_i + 1) / K_i, requests per request it can serve at once.

@@ -7,8 +7,8 @@
 //
 //   constexpr std::array all = {
 //       option_of<&options::probe_period>("probe_period", between(50ms, 1min), "One peer is probed per
-//       period."), option_of<&options::news_max>("news_max", between(16, 100'000), "Most members of whom
-//       there is news."),
+//       period."), option_of<&options::members_max>("members_max", between(2, 100'000), "The member
+//       limit."),
 //   };
 //   static_assert(covers<options>(all));
 //   option_list<options> options::list() { return {"membership", all}; }
@@ -20,6 +20,7 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <optional>
 #include <span>
@@ -242,6 +243,12 @@ constexpr option option_of(std::string_view name, const option_bounds& within, s
   return made;
 }
 
+/// A row of `option_list::internal`. It has no description because it appears in no help text.
+template <auto Member>
+constexpr option internal_option(std::string_view name, const option_bounds& within) {
+  return option_of<Member>(name, within, {});
+}
+
 /// An option that is a variable by itself.
 template <class Value>
 constexpr option lone_option(std::string_view name, const option_bounds& within, std::string_view sentence) {
@@ -275,11 +282,15 @@ template <class Struct>
 struct option_list {
   std::string_view name;
   std::span<const option> options;
+  /// Members that only tests and the simulator set. `check` enforces their bounds, but `find` does not return
+  /// them, and configuration files and the command line cannot set them.
+  std::span<const option> internal = {};
 
   /// The first that is out of its bounds. Errors: invalid_argument, naming option, value and bounds.
   result<void> check(const Struct& object) const {
-    for (const auto& each : options)
-      if (auto sound = each.check(&object, full_name(each)); !sound) return sound;
+    for (const auto rows : {options, internal})
+      for (const auto& each : rows)
+        if (auto sound = each.check(&object, full_name(each)); !sound) return sound;
     return {};
   }
   std::string full_name(const option& of) const { return std::string(name) + "." + std::string(of.name); }

@@ -16,7 +16,6 @@ enum class role : std::uint8_t { member, observer };
 struct asking_periods {
   /// While nobody is found by the names, it is every membership::options::join_retry.
   duration resolve_period = std::chrono::seconds(30);
-  duration observe_period = std::chrono::milliseconds(500);
 
   static option_list<asking_periods> list();
 };

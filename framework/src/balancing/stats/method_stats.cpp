@@ -12,6 +12,8 @@ constexpr double report_spans = 8;  // others' load is half forgotten after abou
 constexpr double report_fading_min = .001, report_fading_max = 10;  // s, within these bounds
 constexpr double service_unknown = 1e-3;                            // s, until the first answer
 constexpr std::uint32_t success_memory = 20;                        // calls in the mean latency of successes
+/// Added to the expected latency before a response counts as slow. A busy machine is late by about this much.
+constexpr duration slow_floor = 4ms;
 constexpr double weight_min = 1e-3;
 constexpr double method_fading = 10;  // s
 
@@ -32,7 +34,7 @@ void method_stats::reset(replica_index replica, bool present) {
 }
 
 void method_stats::count(replica_index replica, outcome_counts::end how, double seconds) {
-  counts_[replica].count(how, *settings_, seconds);
+  counts_[replica].count(how, seconds);
 }
 
 void method_stats::learn(const timing& of, time_point now, double seconds) {
@@ -70,8 +72,7 @@ bool method_stats::is_slow(double trip, double depth, double usual_path) const {
   double expected = at_.service * (depth - 1) + at_.base + std::max(usual_path, 0.);
   // If most replicas return errors at once, the median service time is that of an error.
   expected = std::max(expected, errors_upper_ * at_.success_latency);
-  const auto& limits = settings_->ejection;
-  return measured_ && trip > limits.slow_factor * (expected + to_seconds(limits.slow_floor));
+  return measured_ && trip > settings_->ejection.slow_factor * (expected + to_seconds(slow_floor));
 }
 
 void method_stats::refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all,

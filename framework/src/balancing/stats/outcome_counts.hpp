@@ -22,7 +22,7 @@ struct outcome_counts {
   double errors = 0;         // of the good
 
   enum class end : std::uint8_t { failure, success, error };
-  void count(end how, const options& settings, double seconds);
+  void count(end how, double seconds);
 
   /// p_i, in [0, 1]: the share of successes, of which `settings.success_prior` are at the mean of all; less
   /// after a surprising failure.

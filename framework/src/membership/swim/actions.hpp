@@ -53,7 +53,7 @@ struct counters {
   std::uint64_t stream_pings = 0, stream_rescues = 0;  // asked for; of them answered, where no packet was
   std::uint64_t limited_accusations = 0;               // beyond options::accusations_max, without effect
   std::uint64_t doubted_accusations = 0;               // of accusers beyond options::trusted_health_max
-  std::uint64_t dropped_news = 0;                      // beyond options::news_max
+  std::uint64_t dropped_news = 0;                      // beyond news_max in gossiper.cpp
   std::uint64_t dropped_relays = 0;                    // pings in others' places, beyond what may be open
   std::uint64_t isolations = 0;                        // times this node took itself for isolated
   std::uint64_t postponed_verdicts = 0;                // due while it could not trust itself

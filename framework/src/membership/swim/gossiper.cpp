@@ -11,6 +11,9 @@ namespace {
 
 /// News is told at most twice as often where it gets lost: beyond that a sync is cheaper.
 constexpr double arrive_min = 0.5;
+/// The limit on members with pending updates. Beyond it, the least urgent update is dropped and counted, and
+/// the periodic state exchange repairs the loss.
+constexpr std::size_t news_max = 4096;
 
 }  // namespace
 
@@ -22,7 +25,7 @@ int tellings_wanted(const options& settings, std::size_t live, double usual_loss
 }
 
 gossiper::gossiper(const options& settings, time_point now)
-    : news_(settings.packet_bytes_max - packet_overhead_bytes, settings.news_max),
+    : news_(settings.packet_bytes_max - packet_overhead_bytes, news_max),
       pushed_(now - settings.gossip_interval) {}
 
 void gossiper::announce(update fresh, urgency how_urgent, const swim_context& at) {

@@ -23,7 +23,7 @@ bool contains(const std::vector<node_id>& all, node_id who) {
 }  // namespace
 
 void graceful_leave::begin(const swim_context& at) {
-  ends_ = at.now + at.settings.leave_limit;
+  ends_ = at.now + leave_limit;
   say(at);
   tell_others(at);
 }
@@ -34,7 +34,7 @@ void graceful_leave::tell_others(const swim_context& at) const {
   const auto& all = at.table.everybody();
   std::vector<node_id> others;
   for (const auto& one : all)
-    if (one.state == state::left && one.since + at.settings.leave_limit > at.now &&
+    if (one.state == state::left && one.since + leave_limit > at.now &&
         one.self.node != at.table.self_id() && others.size() < told_in_passing)
       others.push_back(one.self.node);
   const auto is_news_to = [&](const known_node& one) { return times_asked(one.self.node) == 0; };

@@ -17,7 +17,10 @@ struct swim_context;
 
 class graceful_leave {
  public:
-  /// This node has left. Says so to options::leave_fanout peers, for at most options::leave_limit.
+  /// The longest time for which a leave is repeated.
+  static constexpr duration leave_limit = 2s;
+
+  /// This node has left. Says so to options::leave_fanout peers, for at most `leave_limit`.
   void begin(const swim_context& at);
   void receive_ack(const packet& ack, const swim_context& at);
   /// What others say meanwhile. Of those who leave as well nobody waits for the other: a whole cluster that

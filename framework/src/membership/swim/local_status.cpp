@@ -15,8 +15,8 @@ void local_status::restate(const std::vector<node_id>& lossy, const swim_context
   if (!at.table.is_running()) return;
   const bool lags_as_before = mine.worker_lag == worker_lag_;
   if (lags_as_before && mine.who->lossy == lossy) return;
-  if (at.now < restated_ + at.settings.restate_interval) {
-    alarms_.set(alarm::restate, restated_ + at.settings.restate_interval);
+  if (at.now < restated_ + restate_interval) {
+    alarms_.set(alarm::restate, restated_ + restate_interval);
     return;
   }
   restated_ = at.now;

@@ -8,7 +8,6 @@
 #include "base/deadline_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/membership/swim/options.hpp>
 
 namespace troupe::membership {
 
@@ -16,8 +15,11 @@ struct swim_context;
 
 class local_status {
  public:
+  /// The minimum time between two changes of the published status.
+  static constexpr duration restate_interval = 1s;
+
   /// What is to be said first may be said at once.
-  local_status(const options& settings, time_point now) : restated_(now - settings.restate_interval) {}
+  explicit local_status(time_point now) : restated_(now - restate_interval) {}
 
   /// To be told with the next `restate`. Clamped to 0 to `worker_lag_max`.
   void set_worker_lag(int level);

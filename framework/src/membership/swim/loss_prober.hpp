@@ -17,7 +17,10 @@ struct swim_context;
 
 class loss_prober {
  public:
-  /// `percent` as options::loss_percent.
+  /// A node reports a peer as lossy if this percentage of its pings to the peer is lost.
+  static constexpr int loss_percent = 30;
+
+  /// `percent` is the threshold, normally `loss_percent`.
   explicit loss_prober(int percent) : meter_(percent) {}
 
   /// A packet to or from `who`, which lives, was lost. Where enough watch already, one more would change

@@ -24,8 +24,8 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
       gossip_(settings, now),
       events_(settings, now),
       failure_detector_(settings),
-      loss_watch_(settings.loss_percent),
-      self_report_(settings, now),
+      loss_watch_(loss_prober::loss_percent),
+      self_report_(now),
       desk_(settings, now) {
   TROUPE_INVARIANT(settings.validate());
   TROUPE_INVARIANT(self.node && self.epoch);

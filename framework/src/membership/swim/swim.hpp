@@ -99,10 +99,10 @@ class swim {
   void publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out);
   void set_mode(membership::mode mode, time_point now, actions& out);
   /// How far this node's own workers lag, 0 (they keep up) to `worker_lag_max`: told to the others at most
-  /// once per options::restate_interval.
+  /// once per local_status::restate_interval.
   void set_worker_lag(int level, time_point now, actions& out);
   /// Announces that this node has left. Final. It is repeated until options::leave_fanout different peers
-  /// have acknowledged it, or options::leave_limit has passed: `leave_done`.
+  /// have acknowledged it, or graceful_leave::leave_limit has passed: `leave_done`.
   void leave(time_point now, actions& out);
   /// True once nothing is to be waited for after `leave`.
   bool leave_done() const;

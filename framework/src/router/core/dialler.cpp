@@ -8,6 +8,8 @@ namespace {
 
 /// A link that held this long was sound: its next break starts the backoff anew.
 constexpr duration sound_link = 5s;
+/// The first reconnect backoff. It doubles after each failure, with full jitter on its upper half.
+constexpr duration redial_min = 50ms;
 
 }  // namespace
 
@@ -52,7 +54,7 @@ void dialler::retire(node_state& node) {
 void dialler::begin_backoff(node_state& node, time_point now) {
   const auto doublings = std::min(node.dials_failed, 20u);
   const duration longest =
-      std::min(settings_.redial_min * (std::int64_t{1} << doublings), settings_.redial_max);
+      std::min(redial_min * (std::int64_t{1} << doublings), settings_.redial_max);
   const double share = random_.between(.5, 1);
   set_link(node, link_state::broken);
   node.dial_at = now + duration{static_cast<duration::rep>(static_cast<double>(longest.count()) * share)};

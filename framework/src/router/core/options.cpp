@@ -16,29 +16,22 @@ constexpr std::array router_option_table = {
         "unknown_service_patience", at_least(0s),
         "How long a call to a service that nobody is known to serve "
         "may wait for somebody to appear."),
-    option_of<&options::affinity_patience>(
-        "affinity_patience", at_least(0s),
-        "How long calls wait for replicas whose first link is still being made: a call with an affinity key, "
-        "and the first calls to a service."),
-    option_of<&options::stall_p99s>("stall_p99s", at_least(1),
-                                    "A safe attempt that takes longer than so many p99s gets one backup "
-                                    "elsewhere."),
-    option_of<&options::stall_min>("stall_min", above(0s), "Not before this, however short the p99 is."),
-    option_of<&options::stall_unknown>(
-        "stall_unknown", above(0s),
-        "After this, while no round trip of the method was measured; not below "
-        "stall_min."),
     option_of<&options::aperture>("aperture", at_least(0).in("replicas"),
                                   "Of a service, that this node keeps links to, and chooses among; 0: all."),
     option_of<&options::rebalance_streams>(
         "rebalance_streams", at_least(0s),
         "Over so long a replica that was added gets its share of the open streams that can go on elsewhere; "
         "0: it gets new ones alone."),
-    option_of<&options::redial_min>("redial_min", above(0s),
-                                    "The wait after a broken link or a failed dial, doubled each time."),
-    option_of<&options::redial_max>("redial_max", above(0s), "Its longest; not below redial_min."),
 };
-static_assert(covers<options>(router_option_table, 4));  // balance, retry; policy, which the node lists; services
+
+constexpr std::array router_internal_table = {
+    internal_option<&options::stall_p99s>("stall_p99s", at_least(1)),
+    internal_option<&options::stall_min>("stall_min", above(0s)),
+    internal_option<&options::stall_unknown>("stall_unknown", above(0s)),
+    internal_option<&options::redial_max>("redial_max", at_least(50ms)),
+};
+// The other members are balance, retry, services and policy (an option of the node).
+static_assert(covers<options>(router_option_table, router_internal_table.size() + 4));
 
 }  // namespace
 
@@ -80,12 +73,9 @@ result<void> options::validate() const {
   if (stall_unknown < stall_min)
     return option_error("routing.stall_unknown", format_duration(stall_unknown),
                         "at least routing.stall_min, " + format_duration(stall_min));
-  if (redial_max < redial_min)
-    return option_error("routing.redial_max", format_duration(redial_max),
-                        "at least routing.redial_min, " + format_duration(redial_min));
   return {};
 }
 
-option_list<options> options::list() { return {"routing", router_option_table}; }
+option_list<options> options::list() { return {"routing", router_option_table, router_internal_table}; }
 
 }  // namespace troupe::router

@@ -6,6 +6,9 @@ namespace troupe::retry {
 
 namespace {
 
+/// The upper bound of the exponential backoff between retries.
+constexpr duration backoff_longest = 1s;
+
 /// Uniform in [0, base * 2^doublings), below `longest`, and at most half of `remaining`.
 duration jittered(duration base, std::uint32_t doublings, duration longest, duration remaining,
                   random_source& random) {
@@ -20,7 +23,7 @@ duration backoff(const options& settings, std::uint32_t failover, duration media
                  random_source& random) {
   if (failover <= 1) return duration{0};
   const duration base = std::clamp(median, settings.backoff_min, settings.backoff_max);
-  return jittered(base, failover - 2, settings.backoff_longest, remaining, random);
+  return jittered(base, failover - 2, backoff_longest, remaining, random);
 }
 
 duration wait_for_return(const options& settings, std::uint32_t times, duration remaining,

@@ -17,66 +17,26 @@ struct options {
   /// Longer saves packets and detects crashes later in proportion. SWIM's and memberlist's 1 s.
   duration probe_period = 1s;
 
-  /// Between these two the timeout adapts to the peer's round trip (smoothed + 4 x deviation, as TCP does,
-  /// RFC 6298). A lower ceiling asks others earlier and costs packets, not false deaths: the verdict falls at
-  /// the end of the period.
+  /// Between `probe_timeout_min` and this, the timeout adapts to the peer's round trip (smoothed + 4 x
+  /// deviation, as TCP does, RFC 6298). A lower ceiling asks others earlier and costs packets, not false
+  /// deaths: the verdict falls at the end of the period.
   duration probe_timeout_max = 500ms;
-  duration probe_timeout_min = 50ms;
 
   /// More survive more loss: with a third of all packets lost, 3 of them bring a false suspicion from 56% to
   /// about 9% (SWIM, section 3.1).
   int indirect_probes = 3;
-
-  /// Costs one connection for each ping that was lost. The actor makes it.
-  bool stream_pings = true;
-
-  /// With a fifth of all packets lost that makes one suspicion of eight.
-  bool adapts_to_loss = true;
 
   /// A suspicion lasts alpha x max(1, log10 N) periods when as many others agree as `suspicion_confirmations`
   /// says, beta times that when nobody does (Lifeguard, section IV-B). Lower detects faster and cries wolf
   /// more often: Lifeguard's own alpha is 4, but with isolation, trust and three confirmations 2 still buries
   /// nobody on its grid.
   double suspicion_alpha = 2;
-  double suspicion_beta = 6;
-  int suspicion_confirmations = 3;
-
-  /// A crash is confirmed after two periods, where it would take four until as many happen to probe the
-  /// suspect. Costs no packet.
-  int suspicion_witnesses = 4;
-
-  /// So ten crashes are one change or two, not ten. It is what detection may be later by then.
-  duration verdict_wait = 2s;
-
-  /// Lifeguard's local health multiplier; 8 is the paper's.
-  int health_max = 8;
-
-  /// So a node can tell its own trouble from the target's (Lifeguard's nack and buddy system).
-  bool nacks = true;
-  bool buddies = true;
-
-  /// From health_max on everybody's word counts.
-  int trusted_health_max = 2;
-
-  /// More of them are counted and change nothing. An honest accuser probes one peer a period.
-  int accusations_max = 8;
-
-  /// See isolation.hpp.
-  int isolation_percent = 30;
-
-  /// See packet_loss.hpp.
-  int loss_percent = 30;
-  int degraded_observers = 3;
 
   duration gossip_interval = 200ms;
   int gossip_fanout = 3;
-  std::size_t gossip_bytes_max = 8192;
 
   /// Raising it survives more loss for more bytes.
   int retransmit_multiplier = 4;
-
-  /// What was dropped is counted, and the exchange repairs it.
-  std::size_t news_max = 4096;
 
   /// 1,200 is what every IPv6 path carries with tunnels on it (QUIC's figure, RFC 9000, section 14).
   std::size_t packet_bytes_max = 1200;
@@ -85,23 +45,8 @@ struct options {
   /// about half a kilobyte, whatever N.
   duration exchange_period = 30s;
 
-  /// Beyond either, whoever asks is told three others to ask: 2,000 nodes that join by one seed are served by
-  /// all who have joined before. A second's worth of bytes may be saved up, and the last sync may exceed it.
-  int syncs_served_max = 16;
-  std::size_t sync_bytes_per_second = std::size_t{2} << 20;
-
-  duration join_retry = 1s;
-
-  int leave_fanout = 4;
-  duration leave_limit = 2s;
-
   /// A joiner beyond it is counted in `dropped_members`.
   std::size_t members_max = 10'000;
-
-  /// Tombstones keep old news of forgotten members from being believed. About 100 bytes each. Where more
-  /// nodes come and go than fit in half a minute, some who are gone are taken for new ones, until a probe
-  /// finds out.
-  std::size_t graves_max = 10'000;
 
   /// A document that does not fit into a packet travels by stream, so larger ones spread slower.
   std::size_t registration_bytes_max = 16'384;
@@ -110,15 +55,84 @@ struct options {
   /// reconnect timeout.
   duration dead_kept_for = 24h;
 
+  // Internal: the members below are not options. They exist for tests and the simulator.
+
+  /// The lower bound of the probe timeout, however near the peer is.
+  duration probe_timeout_min = 50ms;
+
+  /// Repeats an unanswered ping over a stream, to distinguish a dead process from packet loss. This costs one
+  /// connection for each lost ping.
+  bool stream_pings = true;
+
+  /// If this node's pings are often lost, it repeats unanswered pings until the period ends and retransmits
+  /// updates more often. At 20% packet loss, this prevents seven of eight suspicions.
+  bool adapts_to_loss = true;
+
+  /// The factor by which an unconfirmed suspicion lasts longer than a confirmed one.
+  double suspicion_beta = 6;
+  /// The number of peers that must confirm a suspicion for it to have the shortest timeout.
+  int suspicion_confirmations = 3;
+
+  /// About this many peers probe a suspect next, instead of their scheduled target. A crash is then confirmed
+  /// after two periods instead of four, without additional packets.
+  int suspicion_witnesses = 4;
+
+  /// An expired suspicion waits this long for others that are about to expire, so that ten crashes cause one
+  /// or two changes instead of ten. Detection may be delayed by this much.
+  duration verdict_wait = 2s;
+
+  /// Lifeguard's local health multiplier: an unhealthy node slows its probes by a factor of up to 1 + this.
+  /// 8 is the paper's value, and 0 disables it.
+  int health_max = 8;
+
+  /// Lifeguard's nacks: a peer that probes on this node's behalf reports when it gets no ack.
+  bool nacks = true;
+  /// Lifeguard's buddy system: a suspect is the first to be notified of the suspicion.
+  bool buddies = true;
+
+  /// An accuser with a worse health score can neither confirm a suspicion nor declare a death. With a value
+  /// of `health_max` or more, all accusers are trusted.
+  int trusted_health_max = 2;
+
+  /// The number of new suspicions that one accuser may raise per period; 0 means no limit. Further ones are
+  /// counted and ignored. A correct accuser probes one peer per period.
+  int accusations_max = 8;
+
+  /// A node that reaches a smaller share of its recent probe targets considers itself isolated. 0 disables
+  /// the check. See isolation.hpp.
+  int isolation_percent = 30;
+
+  /// A peer is degraded if this many nodes report packet loss to it. 0 disables this. See packet_loss.hpp.
+  int degraded_observers = 3;
+
+  /// The limit on gossip bytes per interval. Updates piggybacked on pings and acks do not count.
+  std::size_t gossip_bytes_max = 8192;
+
+  /// The limits on concurrently served state syncs and on their bandwidth. Beyond either, the requester is
+  /// referred to three other nodes, which spreads the load when many nodes join through one seed. One
+  /// second's worth of bytes may accumulate, and the last sync may exceed it.
+  int syncs_served_max = 16;
+  std::size_t sync_bytes_per_second = std::size_t{2} << 20;
+
+  /// The interval between join attempts until a seed responds, with 25% jitter.
+  duration join_retry = 1s;
+
+  /// A leaving node repeats its announcement until this many peers have acknowledged it.
+  int leave_fanout = 4;
+
+  /// The limit on tombstones (about 100 bytes each), which keep stale updates from reviving forgotten
+  /// members. The oldest is dropped first; its member may then reappear until a probe fails.
+  std::size_t graves_max = 10'000;
+
+  /// Contacts dead members and seeds periodically, so that a partitioned cluster merges again.
   bool healing = true;
 
-  /// Without them the periodic exchange finds the difference.
+  /// Adds a state digest to acks, which reveals differences within seconds instead of at the next exchange.
   bool digests = true;
 
-  /// The first of a batch is told at once. Joins and changes never wait.
+  /// The interval between batches of suspicions, refutations, deaths and leaves sent to the router; 0
+  /// disables batching. The first event of a batch is sent at once, and so are joins and changes.
   duration event_interval = 100ms;
-
-  duration restate_interval = 1s;
 
   /// For clusters on one machine: crashes are known within about 2 s, at a few packets a second.
   static options local();

@@ -32,15 +32,6 @@ struct options {
   // Long enough for gossip to bring the news of a node that has just started.
   duration unknown_service_patience = 2s;
 
-  // So the key's owner is among those to choose from. A connection within a data centre takes under 1 ms.
-  duration affinity_patience = 50ms;
-
-  // A safe attempt that is older than clamp(stall_p99s * p99, stall_min, remaining / 3) gets one backup
-  // elsewhere. Lower p99 multiples cut the tail and cost load (Dean and Barroso, "The Tail at Scale", 2013).
-  double stall_p99s = 4;
-  duration stall_min = 20ms;
-  duration stall_unknown = 1s;
-
   // More where that would leave a replica to nobody. Calls with an affinity key, or for one node, go beyond
   // it.
   std::uint32_t aperture = 256;
@@ -48,8 +39,19 @@ struct options {
   // Each such move is a gap of a round trip, and a request: a thousand at once would be a burst.
   duration rebalance_streams = 30s;
 
-  // Full jitter on the upper half of each wait.
-  duration redial_min = 50ms;
+  // How long calls with an affinity key, and the first calls to a service, wait for replicas that are still
+  // connecting for the first time. Connecting within a data centre takes under 1 ms.
+  static constexpr duration affinity_patience = 50ms;
+
+  // Internal: the members below are not options. They exist for tests and the simulator.
+
+  // A safe attempt that is older than clamp(stall_p99s * p99, stall_min, remaining / 3) gets one backup
+  // elsewhere. Lower p99 multiples cut the tail and cost load (Dean and Barroso, "The Tail at Scale", 2013).
+  double stall_p99s = 4;
+  duration stall_min = 20ms;
+  duration stall_unknown = 1s;  // the threshold until a round trip of the method has been measured
+
+  // The longest reconnect backoff.
   duration redial_max = 5s;
 
   // What holds for one service, its own options or those of all.

@@ -29,7 +29,7 @@ struct service_options {
   std::optional<balancing::policy_kind> policy;  // none: as it is
   std::vector<weight_setting> weights;         // of other terms: as they are
   std::optional<std::uint32_t> aperture;       // as options::aperture; none: as it is
-  std::vector<option_setting> changes;         // "balance.tie", "retry.attempts_max"; later ones count
+  std::vector<option_setting> changes;         // "balance.warm_up", "retry.attempts_max"; later ones count
 
   /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the rooms
   /// balance and retry with the room before it. Errors: invalid_argument, for a name that is none, with what

@@ -26,24 +26,25 @@ struct options {
 
   // The budget of a service (budget.hpp), in attempts. A tenth of the traffic may be repeats.
   double budget_per_call = .1;
-  double budget_per_second = 1;
-  double budget_initial = 100;  // fades as what is earned does
-  double budget_max = 1000;
-  // So a service that was well for an hour enters an outage with the repeats of half a second's calls, not
-  // with an hour's. Longer: more of what a broken link loses can be repeated at once, where calls take
-  // seconds.
-  duration budget_memory = 5s;
+  // The half-life of the tokens that calls earn. A service that was healthy for an hour therefore enters an
+  // outage with retries for half a second's calls, not for an hour's.
+  static constexpr duration budget_memory = 5s;
 
   bool throttle = true;  // see throttle.hpp
 
   // They draw on the budget above as well. "The Tail at Scale" gets nearly all of the gain with 2%.
   double hedges_per_call = .02;
 
+  // Internal: the members below are not options. They exist for tests and the simulator.
+
+  double budget_per_second = 1;  // earned over time, so that a service with few calls can retry
+  double budget_initial = 100;   // the starting balance; it decays like earned tokens
+  double budget_max = 1000;      // the largest balance
+
   // Full jitter: the k-th wait is uniform in [0, base * 2^(k-1)), base = clamp(p50, backoff_min,
   // backoff_max).
   duration backoff_min = 5ms;
   duration backoff_max = 50ms;
-  duration backoff_longest = 1s;
 
   // A replica that is starting, restarting or draining refuses without a fault of its own. With nobody else
   // to go to, the k-th wait for it is uniform in [0, min(return_min * 2^(k-1), return_max)).
