@@ -244,19 +244,19 @@ class world {
     };
     /// What is said to it; nothing when it is over.
     const auto hear = [&](peer& who, gossip_encryption::stream& on, membership::sync_session& session,
-                          const bytes& message, bytes& crash_handler) -> bytes {
-      const auto opened = who.seal->open(on, message, crash_handler);
+                          const bytes& message, bytes& last_words) -> bytes {
+      const auto opened = who.seal->open(on, message, last_words);
       if (!opened) return {};
       const auto what = membership::decode_sync(*opened, membership::cluster_hash(cluster));
       REQUIRE_MESSAGE(what, what.error().text);
       const auto answer = who.core->receive_sync(session, *what, now, who.out);
       return answer && *answer ? say(who, on, **answer) : bytes{};
     };
-    bytes message = say(from, there, opening), crash_handler;
+    bytes message = say(from, there, opening), last_words;
     while (!message.empty()) {
-      message = hear(*to, back, answering, message, crash_handler);
-      if (!crash_handler.empty()) message = std::exchange(crash_handler, {});
-      if (!message.empty()) message = hear(from, there, asking, message, crash_handler);
+      message = hear(*to, back, answering, message, last_words);
+      if (!last_words.empty()) message = std::exchange(last_words, {});
+      if (!message.empty()) message = hear(from, there, asking, message, last_words);
     }
     const bool other_key = from.seal->ended(there);
     from.core->end_sync(asking);

@@ -146,8 +146,8 @@ bool sync_streams::send(dialled& on, const membership::sync_message& what) {
 
 result<membership::sync_message> sync_streams::open(security::gossip_encryption::stream& sealed,
                                                     std::span<const std::byte> bytes,
-                                                    std::vector<std::byte>& crash_handler) {
-  const auto opened = seal_.open(sealed, bytes, crash_handler);
+                                                    std::vector<std::byte>& last_words) {
+  const auto opened = seal_.open(sealed, bytes, last_words);
   if (!opened) return opened.error();
   auto what = membership::decode_sync(*opened, cluster_);
   const bool proves =
@@ -158,8 +158,8 @@ result<membership::sync_message> sync_streams::open(security::gossip_encryption:
 }
 
 void sync_streams::take(dialled& on, std::span<const std::byte> bytes) {
-  std::vector<std::byte> crash_handler;
-  const auto what = open(on.sealed, bytes, crash_handler);
+  std::vector<std::byte> last_words;
+  const auto what = open(on.sealed, bytes, last_words);
   if (!what) {
     ++counted_.bad_messages;
     on.why = what.error();
@@ -230,14 +230,14 @@ void sync_streams::serve(std::uint64_t stream, const std::optional<principal>& s
     on.sealed.may_be_plain = on.session->outsider.has_value();  // nodes have the key
     on.limit = runtime::now() + sync_within;
   }
-  std::vector<std::byte> crash_handler;
-  auto what = open(on.sealed, message, crash_handler);
+  std::vector<std::byte> last_words;
+  auto what = open(on.sealed, message, last_words);
   if (const auto may = what && shown ? may_say(*shown, *what) : result<void>(); !may) what = may.error();
   auto next = what ? party_.receive_sync(*on.session, *what)
                    : result<std::optional<membership::sync_message>>(what.error());
   if (!next) {
     ++counted_.bad_messages;
-    say(std::move(crash_handler), next.error().text);
+    say(std::move(last_words), next.error().text);
   } else if (*next) {
     auto bytes = seal_.seal(on.sealed, membership::encode(**next, cluster_));
     say(std::move(bytes), {});

@@ -109,7 +109,7 @@ class sync_streams final : public net::connection::owner {
   bool send(dialled& on, const membership::sync_message& what);
   /// Errors: what is wrong, for the log.
   result<membership::sync_message> open(security::gossip_encryption::stream& sealed, std::span<const std::byte> bytes,
-                                        std::vector<std::byte>& crash_handler);
+                                        std::vector<std::byte>& last_words);
   void end(served& on);
 
   const runtime::node_context& shared_;

@@ -122,7 +122,7 @@ void connection::read_some() {
 
 void connection::refuse_bytes(const error& why) {
   failed_to_open_ = splitter_.is_of_stranger();
-  for (const char each : splitter_.crash_handler()) out_.push_back(static_cast<std::byte>(each));
+  for (const char each : splitter_.last_words()) out_.push_back(static_cast<std::byte>(each));
   close(why.text);
 }
 

@@ -159,7 +159,7 @@ std::vector<std::byte> gossip_encryption::seal(stream& on_it, std::vector<std::b
 }
 
 result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view message,
-                                                 std::vector<std::byte>& crash_handler) {
+                                                 std::vector<std::byte>& last_words) {
   if ((!on() || takes_plain_ || on_it.may_be_plain) && !looks_sealed(message)) {
     on_it.is_plain = true;
     return std::vector<std::byte>(message.begin(), message.end());
@@ -187,7 +187,7 @@ result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view
   if (answering && key != nullptr && key->standing != key_state::held) {
     ++under_retired_;
     const auto text = to_text(ring_);
-    crash_handler =
+    last_words =
         streams_.seal(*key, content::ring, recipient::of_answer_to(got.name), ring_.digest(), view(text));
     return error{code::unauthenticated, "its key is retired: it was told those of today"};
   }

@@ -105,9 +105,9 @@ class gossip_encryption {
   stream serve() const { return {}; }
   /// Empty: no key is left.
   std::vector<std::byte> seal(stream& on, std::vector<std::byte> message);
-  /// Errors: unauthenticated, saying why the message is refused. `crash_handler`, where not empty, is to be sent
+  /// Errors: unauthenticated, saying why the message is refused. `last_words`, where not empty, is to be sent
   /// before the stream is closed.
-  result<std::vector<std::byte>> open(stream& on, bytes_view message, std::vector<std::byte>& crash_handler);
+  result<std::vector<std::byte>> open(stream& on, bytes_view message, std::vector<std::byte>& last_words);
   /// Once for each that was dialled. True: it failed for lack of the right key, and there is another one to
   /// try at once. Never more often in a row than there are keys.
   bool ended(const stream& which);

@@ -73,7 +73,7 @@ class frame_splitter {
   void filter_partial_messages(const partial_message_filter& keep);
   bool is_of_stranger() const { return who_ == sender::stranger; }
   /// After an error: what a peer that speaks something else is told in its own language; empty: nothing.
-  std::string_view crash_handler() const { return last_words_; }
+  std::string_view last_words() const { return last_words_; }
 
  private:
   struct header {
