@@ -13,7 +13,7 @@ target_link_libraries(troupe_test_main PRIVATE doctest::doctest)
 troupe_optimize_lightly(troupe_test_main)
 
 foreach(folder
-    base rpc security membership/swim balancing router/retry virtual_actors/sharding router/core admission
+    base rpc streaming security membership/swim balancing router/retry virtual_actors/sharding router/core admission
     virtual_actors/storage wire net runtime router server membership api virtual_actors reflection gateway node testing
     tools simulation layering checks
     end_to_end/exhaustion end_to_end/cluster end_to_end/partition end_to_end/package end_to_end/documentation

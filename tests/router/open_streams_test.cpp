@@ -35,9 +35,10 @@ class heard_words final : public channel {
 /// One stream that has begun.
 struct begun {
   explicit begun(const incoming_stream::resumption& resume = {}, rpc::method_traits::quiet_time idle = {},
-                 std::size_t other_streams = 0)
+                 std::size_t other_streams = 0, rpc::safety safety = rpc::safety::unsafe)
       : reader(std::make_shared<incoming_stream>(port, resume)) {
     call->traits.idle = idle;
+    call->traits.safety = safety;
     call->init({.service = "news.Feed"}, "watch");
     call->items = reader;
     reader->first_credit(other_streams);
@@ -149,7 +150,7 @@ TEST_CASE("the idle time does not run while the sender waits for a slow reader")
   for (const std::size_t other_streams : {0, 5000}) {
     CAPTURE(other_streams);
     begun fixture({}, rpc::method_traits::quiet_time(1), other_streams);
-    rpc::stream_window credit(rpc::stream_window::beside(other_streams));
+    streaming::stream_window credit(streaming::stream_window::beside(other_streams));
     for (; credit.is_open(); credit.sent(12'000)) REQUIRE(fixture.send(12'000));
     time_point now{};
     for (int i = 0; i < 100; ++i) fixture.streams.check(now += 1s);
@@ -185,8 +186,7 @@ TEST_CASE("a reader that leaves is told to the sender, and what still comes is d
 
 TEST_CASE("a stream of which nothing has come is asked for again, where the method is safe") {
   for (const auto safety : {rpc::safety::unsafe, rpc::safety::read_only}) {
-    begun it;
-    it.call->traits.safety = safety;
+    begun it({}, {}, 0, safety);
     it.streams.lose(sender, "cut", {});
     CHECK(it.again.size() == (safety == rpc::safety::unsafe ? 0 : 1));
     CHECK((it.reader->take() == nullptr && it.reader->is_over()) == it.again.empty());
@@ -194,8 +194,7 @@ TEST_CASE("a stream of which nothing has come is asked for again, where the meth
 }
 
 TEST_CASE("a call that should go on with a stream is made once more, until that is of no use") {
-  begun it;
-  it.call->traits.safety = rpc::safety::read_only;
+  begun it({}, {}, 0, rpc::safety::read_only);
   it.streams.lose(sender, "cut", {});
   REQUIRE(it.again.size() == 1);
   CHECK(it.streams.resume_reason(*it.again.back()) ==

@@ -5,6 +5,5 @@ troupe_add_test(rpc
     annotation_table_test.cpp
     log_context_test.cpp
     method_traits_test.cpp
-    stream_window_test.cpp
     trace_context_test.cpp
   LINKS troupe_rpc)

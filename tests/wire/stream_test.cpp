@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/stream.hpp>
 
@@ -60,7 +60,7 @@ TEST_CASE("a reply says whether it opens a stream, and with what credit") {
     const auto said = wire::read_reply(*message);
     CHECK(said->opens == opens);
     CHECK(said->stream_credit ==
-          (opens ? 1000 : rpc::stream_window::first));  // as of releases that say nothing
+          (opens ? 1000 : streaming::stream_window::first));  // as of releases that say nothing
   }
 }
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include <troupe/detail/router/client_stream_writer.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/wire/frame.hpp>
 
 namespace troupe::router {
@@ -67,7 +67,7 @@ void client_stream_writer::begin(attempt_id by, std::size_t credit) {
 void client_stream_writer::credited(std::size_t bytes) {
   {
     const std::lock_guard held(mutex_);
-    allowed_ = std::min(allowed_ + bytes, sent_ + rpc::stream_window::most);
+    allowed_ = std::min(allowed_ + bytes, sent_ + streaming::stream_window::most);
   }
   wake();
 }

@@ -11,7 +11,7 @@ std::uint32_t incoming_stream::first_credit(std::size_t others) {
   // A queued item of a few bytes takes several times its credit. The windows of 1,000 streams with limited
   // memory add up to 12 MiB.
   constexpr std::size_t shared = 2u << 20, smallest = 4u << 10;
-  first_credit_ = rpc::stream_window::beside(others);
+  first_credit_ = streaming::stream_window::beside(others);
   if (admit_)
     first_credit_ =
         std::min(first_credit_, static_cast<std::uint32_t>(std::max(shared / (others + 1), smallest)));
@@ -34,7 +34,7 @@ wire::message_ptr incoming_stream::take() {
   auto next = items_.take();
   if (!next) return nullptr;
   // What was read of one sender is no credit for the next.
-  if (std::exchange(noted_, next->from) != next->from) notes_ = rpc::receive_window(first_credit_);
+  if (std::exchange(noted_, next->from) != next->from) notes_ = streaming::receive_window(first_credit_);
   const auto credit = notes_.read(wire::header_bytes + next->item->bytes());
   if (admit_)
     deferred_credit_ = credit;

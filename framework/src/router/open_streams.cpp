@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "router/open_streams.hpp"
-#include "router/core/stream_rebalancer.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::router {
@@ -21,13 +20,15 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id from, 
   if (!call->items) return others_.withdraw(attempt, from);
   auto moved = moving_.extract(call->items.get());
   auto now = moved.empty() ? stream() : std::move(moved.mapped().what);
-  if (!moved.empty() && moved.mapped().is_free) call->only = {};
+  if (!moved.empty() && moved.mapped().is_rebalancing) call->only = {};
   if (!call->items->begin(attempt)) return others_.withdraw(attempt, from);
   now.from = from;
   now.call = call;
-  now.window = rpc::stream_window(call->items->first_credit(count()));
-  now.quiet_since = {};
-  may_be_quiet_ |= call->traits.idle != duration{0};
+  now.window = streaming::stream_window(call->items->first_credit(count()));
+  now.policy.on_open({.has_position = static_cast<bool>(call->items->resume),
+                      .is_repeatable = call->traits.safety != rpc::safety::unsafe,
+                      .idle_timeout = call->traits.idle});
+  may_be_quiet_ |= now.policy.has_idle_timeout();
   const auto sends = call->items->sends;
   if (sends) begin_sending(now, *sends, attempt, credit);
   streams_.insert_or_assign(attempt.value, std::move(now));
@@ -35,10 +36,15 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id from, 
 
 void open_streams::begin_sending(stream& which, client_stream_writer& by, attempt_id attempt, std::size_t credit) {
   if (!which.sent) {
-    which.sent = std::make_unique<replay_buffer>();
+    which.sent = std::make_unique<streaming::replay_buffer>();
     if (which.call->traits.safety == rpc::safety::unsafe) which.sent->forget();
   }
-  if (which.sent->is_whole()) which.sent->repeat(attempt, sender_of(which, attempt));
+  if (which.sent->is_whole()) {
+    const auto sender = sender_of(which, attempt);
+    for (auto& frame : wire::readdressed(which.sent->take_for_replay(), attempt))
+      which.sent->add(std::move(frame), sender);
+    which.sent->flush(sender);
+  }
   by.begin(attempt, credit);
 }
 
@@ -56,8 +62,7 @@ result<void> open_streams::take(node_id from, wire::message_ptr what) {
     return {};
   }
   of.window.sent(wire::header_bytes + what->bytes());
-  of.pace.progressed();
-  ++of.items;
+  of.policy.on_item();
   const auto& reader = of.call->items;
   if (reader->resume) of.last = what->whole();
   reader->add(said->of, std::move(what));
@@ -159,14 +164,11 @@ bool open_streams::end(node_id from, const wire::reply& last, wire::message_ptr&
 bool open_streams::try_again(const outgoing_call& failed, code why, time_point now) {
   const auto found = moving_.find(failed.items.get());
   if (found == moving_.end()) return false;
-  const bool was_for_one = std::exchange(found->second.is_free, false);
-  const bool is_for_now =
-      why == code::unavailable || why == code::deadline_exceeded || why == code::resource_exhausted;
-  if (!is_for_now && !was_for_one) return false;
-  const auto wait = found->second.what.pace.lost(now);
+  const bool was_rebalancing = std::exchange(found->second.is_rebalancing, false);
+  const auto wait = found->second.what.policy.on_resume_failed(why, was_rebalancing, now);
   if (!wait) return false;
   auto next = failed.again();
-  if (was_for_one) next->only = {};
+  if (was_rebalancing) next->only = {};
   others_.call(std::move(next), *wait);
   return true;
 }
@@ -200,9 +202,7 @@ void open_streams::lose(attempt_id attempt, node_id from, const std::string& why
 }
 
 void open_streams::migrate(attempt_id attempt, duration window, time_point now) {
-  if (!streams_.contains(attempt.value)) return;
-  const auto delay = from_seconds(random_.unit() * to_seconds(window));
-  planned_.insert_or_assign(attempt.value, planned_move{std::nullopt, now + delay});
+  if (streams_.contains(attempt.value)) rebalancer_.on_connection_replaced(attempt, window, now);
 }
 
 void open_streams::spread(std::string_view service, identity to, std::uint32_t replicas, time_point now) {
@@ -210,35 +210,25 @@ void open_streams::spread(std::string_view service, identity to, std::uint32_t r
     const auto& call = *each.call;
     const bool is_free = call.items->resume && !each.sent && !call.only && !call.affinity;
     if (!is_free || call.service != service || each.from == to.node) continue;
-    if (const auto wait = router::joins_after(replicas, rebalance_, random_))
-      planned_.insert_or_assign(attempt, planned_move{to, now + *wait});
+    rebalancer_.on_replica_added({attempt}, to, replicas, now);
   }
 }
 
 time_point open_streams::next_check() const {
   constexpr duration interval = 50ms;
-  return may_be_quiet_ || !planned_.empty() ? last_check_ + interval : never;
+  return may_be_quiet_ || rebalancer_.has_moves() ? last_check_ + interval : never;
 }
 
 void open_streams::check(time_point now) {
   last_check_ = now;
   if (may_be_quiet_) lose_quiet(now);
-  if (!planned_.empty()) move_planned(now);
+  if (rebalancer_.has_moves()) move_planned(now);
 }
 
 void open_streams::move_planned(time_point now) {
-  std::vector<std::pair<attempt_id, std::optional<identity>>> due;
-  for (auto each = planned_.begin(); each != planned_.end();) {
-    const auto next = std::next(each);
-    if (each->second.at <= now) {
-      due.emplace_back(attempt_id{each->first}, each->second.to);
-      planned_.erase(each);
-    }
-    each = next;
-  }
-  for (const auto& [attempt, to] : due) {
+  for (const auto& [attempt, to, due] : rebalancer_.take_due(now)) {
     const auto found = streams_.find(attempt.value);
-    if (found == streams_.end() || !can_move(found->second)) continue;
+    if (found == streams_.end() || !found->second.can_resume()) continue;
     if (to && !others_.is_served_by(*to, found->second.call->service)) continue;
     auto which = std::move(streams_.extract(found).mapped());
     others_.withdraw(attempt, which.from);
@@ -251,14 +241,8 @@ void open_streams::lose_quiet(time_point now) {
   std::vector<attempt_id> quiet;
   may_be_quiet_ = false;
   for (auto& [attempt, each] : streams_) {
-    const duration may_be = each.call->traits.idle;
-    if (may_be == duration{0}) continue;
-    may_be_quiet_ = true;
-    // A sender without credit is waiting for the reader, so the idle time does not run.
-    if (each.pace.has_progressed() || !each.window.is_open() || each.quiet_since == time_point{})
-      each.quiet_since = now;
-    else if (now - each.quiet_since >= may_be)
-      quiet.push_back({attempt});
+    may_be_quiet_ |= each.policy.has_idle_timeout();
+    if (each.policy.check_idle(each.window.is_open(), now)) quiet.push_back({attempt});
   }
   for (const auto attempt : quiet) {
     auto which = std::move(streams_.extract(attempt.value).mapped());
@@ -270,7 +254,7 @@ void open_streams::lose_quiet(time_point now) {
 
 void open_streams::avoid(node_id node) {
   const auto may_go = [&](const stream& each) {
-    return can_move(each) && others_.is_served_beside(node, each.call->service);
+    return each.can_resume() && others_.is_served_beside(node, each.call->service);
   };
   for (auto& [attempt, each] : extract(node, may_go)) {
     others_.withdraw({attempt}, node);
@@ -283,28 +267,19 @@ void open_streams::end_all(const std::string& why) {
   for (const auto& [reader, each] : std::exchange(moving_, {})) break_off(each.what, code::unavailable, why);
 }
 
-/// Once an item has come, another replica must know behind which one to begin; and once some were sent, it
-/// must get all of them.
-bool open_streams::can_move(const stream& which) {
-  const auto& call = *which.call;
-  if (which.sent && which.sent->is_any() && (which.items > 0 || !which.sent->is_whole())) return false;
-  return call.items->resume || (which.items == 0 && call.traits.safety != rpc::safety::unsafe);
-}
-
-std::string open_streams::why_it_stays(const stream& which) {
-  const bool is_too_much = which.sent && which.sent->is_any() && !which.sent->is_whole() &&
-                           which.call->traits.safety != rpc::safety::unsafe;
-  return is_too_much ? "; more than 256 KiB had been sent, which is not kept for another replica" : "";
+streaming::upload_state open_streams::stream::upload() const {
+  if (!sent || !sent->is_any()) return streaming::upload_state::empty;
+  return sent->is_whole() ? streaming::upload_state::buffered : streaming::upload_state::discarded;
 }
 
 void open_streams::lose(attempt_id from, stream which, code code, const std::string& why, time_point now) {
-  if (!can_move(which)) return break_off(which, code, why + why_it_stays(which));
-  if (const auto wait = which.pace.lost(now)) return move(from, std::move(which), why, *wait);
-  break_off(which, code, why + "; it was lost again and again without an item between");
+  const auto [delay, explanation] = which.policy.on_lost(which.upload(), now);
+  if (delay) return move(from, std::move(which), why, *delay);
+  break_off(which, code, explanation.empty() ? why : why + "; " + std::string(explanation));
 }
 
 void open_streams::move(attempt_id from, stream which, const std::string& why, duration wait, node_id to) {
-  auto story = others_.name_of(from, which.from) + ", behind " + items_of(which.items) + ": " + why;
+  auto story = others_.name_of(from, which.from) + ", behind " + items_of(which.policy.items()) + ": " + why;
   const auto next = which.call->again();
   if (!which.last.words.empty()) {
     const auto asked = wire::catching_kj("an item that cannot be read", [&] {
@@ -323,7 +298,8 @@ void open_streams::move(attempt_id from, stream which, const std::string& why, d
 
 void open_streams::break_off(const stream& which, code code, const std::string& why) {
   auto problem = std::make_unique<call_error>(which.call->failure(code, why));
-  if (!which.sent || which.items > 0) problem->text += " (after " + items_of(which.items) + ")";
+  const auto items = which.policy.items();
+  if (!which.sent || items > 0) problem->text += " (after " + items_of(items) + ")";
   which.call->items->end(std::move(problem));
 }
 

@@ -4,6 +4,8 @@
 // A stream of results goes on elsewhere by the same call made anew, which asks for what follows the last item
 // that came. Items of the one before are told by their attempt, and dropped. A stream of parameters is sent
 // anew from its beginning, as long as all of it is here.
+//
+// The decisions are made in the module `streaming`. This class holds the calls and frames, and acts on them.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +17,16 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
-#include <troupe/base/random.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
 #include <troupe/detail/router/client_stream_writer.hpp>
-#include "router/replay_buffer.hpp"
-#include "router/core/stream_resume_backoff.hpp"
-#include <troupe/detail/rpc/stream_window.hpp>
+#include "streaming/rebalancer.hpp"
+#include "streaming/replay_buffer.hpp"
+#include "streaming/resumption_policy.hpp"
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/wire/frame.hpp>
 #include <troupe/detail/wire/message.hpp>
@@ -46,12 +48,12 @@ class open_streams {
   };
   /// `rebalance`: as router::options::rebalance_streams.
   explicit open_streams(collaborators others, duration rebalance = 30s, std::uint64_t seed = 1)
-      : others_(std::move(others)), rebalance_(rebalance), random_(seed) {}
+      : others_(std::move(others)), rebalancer_(rebalance, seed) {}
 
   /// The head of a call's stream has come, of an attempt at that node. Whoever has no `items` wants the head
   /// alone. `credit`: for what its caller sends.
   void open(const call_ptr& call, attempt_id attempt, node_id from,
-            std::size_t credit = rpc::stream_window::first);
+            std::size_t credit = streaming::stream_window::first);
   std::size_t count() const { return streams_.size(); }
   /// An item, or credit. Errors: why the link that it came by must close. Of a stream that is over it is
   /// dropped.
@@ -103,23 +105,19 @@ class open_streams {
   struct stream {
     node_id from;
     call_ptr call;  // that it is the answer to
-    rpc::stream_window window;
-    std::uint64_t items = 0;
-    time_point quiet_since{};          // none: it was not yet
-    wire::frame last;                  // of these, where the next ones can be asked for
-    std::unique_ptr<replay_buffer> sent;  // null where the caller sends none
-    router::stream_resume_backoff pace;
+    streaming::stream_window window;
+    wire::frame last;                                // the last item, if the method has a resume position
+    std::unique_ptr<streaming::replay_buffer> sent;  // null where the caller sends none
+    streaming::resumption_policy policy;
+
+    streaming::upload_state upload() const;
+    bool can_resume() const { return policy.can_resume(upload()); }
   };
   /// One that waits for another head.
   struct moving_stream {
     stream what;
     std::string story;     // whom it had, behind how many items, and why no more
-    bool is_free = false;  // to go elsewhere, where the one that was asked will not have it
-  };
-  /// A stream is to move to a replica that was added, or off a link that was replaced.
-  struct planned_move {
-    std::optional<identity> to;  // none: any replica
-    time_point at;
+    bool is_rebalancing = false;  // the call is for one new replica; if it fails, any replica will do
   };
   /// For what a stream's caller sends.
   auto sender_of(const stream& which, attempt_id attempt) const {
@@ -131,11 +129,8 @@ class open_streams {
   void send(const client_stream_writer& by, attempt_id of, std::vector<std::byte> frame);
   result<void> credited(node_id from, const wire::message& message);
   void begin_sending(stream& which, client_stream_writer& by, attempt_id attempt, std::size_t credit);
-  static bool can_move(const stream& which);
   void lose_quiet(time_point now);
   void move_planned(time_point now);
-  /// The end of a sentence; empty where there is nothing to add.
-  static std::string why_it_stays(const stream& which);
   /// `to`: none in particular where it is null.
   void move(attempt_id from, stream which, const std::string& why, duration wait, node_id to = {});
   void lose(attempt_id from, stream which, code code, const std::string& why, time_point now);
@@ -147,10 +142,8 @@ class open_streams {
   std::unordered_map<std::uint64_t, stream> extract(node_id from, Which which);
 
   collaborators others_;
-  duration rebalance_;
-  random_source random_;
-  std::unordered_map<std::uint64_t, stream> streams_;        // by their attempts
-  std::unordered_map<std::uint64_t, planned_move> planned_;  // by attempts, which may be over
+  streaming::rebalancer rebalancer_;
+  std::unordered_map<std::uint64_t, stream> streams_;  // by their attempts
   std::unordered_map<const incoming_stream*, moving_stream> moving_;
   time_point last_check_{};
   bool may_be_quiet_ = false;          // there was one that may be quiet for so long only, at the last look

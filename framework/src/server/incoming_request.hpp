@@ -27,7 +27,7 @@
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/idempotency.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include "server/peer_budget.hpp"
 #include "server/service_shared_state.hpp"
 #include <troupe/detail/wire/call.hpp>
@@ -262,7 +262,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   admission::request_queue* queue_ = nullptr;
   bool overstayed_ = false;  // the server's alone
   stream stream_ = stream::none;
-  std::uint32_t params_credit_ = rpc::stream_window::first;
+  std::uint32_t params_credit_ = streaming::stream_window::first;
   std::uint32_t method_number_ = 0;
   std::shared_ptr<const sender> sender_;
   service_shared_state* shared_state_ = nullptr;  // of the service that let it in

@@ -145,7 +145,7 @@ void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
                           const admission::admission_decision& decision) {
   auto& service = *request->notes.service;
   request->admit(service.gauges, outbox_);
-  request->gives_credit(rpc::stream_window::beside(streams_));
+  request->gives_credit(streaming::stream_window::beside(streams_));
   ++request->notes.from->in_flight_of(&service);
   if (decision.injects_failure) {
     request->fail(code::internal, "failing on purpose: a fault was injected",

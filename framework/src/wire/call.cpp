@@ -2,7 +2,7 @@
 #include <chrono>
 
 #include <troupe/base/hash.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
 #include "wire/load.hpp"
@@ -17,7 +17,7 @@ constexpr std::uint64_t remaining_micros_max = to_micros(time_allowed_max);
 constexpr std::uint64_t age_micros_max = ~std::uint32_t{0};
 
 /// Releases that say nothing mean the usual.
-std::uint32_t credit_of(std::uint32_t said) { return said != 0 ? said : rpc::stream_window::first; }
+std::uint32_t credit_of(std::uint32_t said) { return said != 0 ? said : streaming::stream_window::first; }
 
 rpc::trace_context read(idl::Trace::Reader from) {
   return {from.getHigh(), from.getLow(), from.getSpan(), from.getFlags()};

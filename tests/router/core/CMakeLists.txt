@@ -26,6 +26,5 @@ troupe_add_test(router_core
     service_table_test.cpp
     subsetting_test.cpp
     replica_health_test.cpp
-    stream_resume_backoff_test.cpp
     timer_wheel_test.cpp
   LINKS troupe_router_core)

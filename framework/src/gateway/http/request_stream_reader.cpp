@@ -7,7 +7,7 @@
 #include "gateway/http/request_stream_reader.hpp"
 #include "gateway/promise_adapter.hpp"
 #include <troupe/reflection/json.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 
 namespace troupe::gateway {
 
@@ -29,7 +29,7 @@ kj::Promise<reply> request_stream_reader::run() {
 
 std::optional<reply> request_stream_reader::charge() {
   // The router keeps the beginning of an upload in order to retry it.
-  const auto retained = std::min(received_, piece_.size() + rpc::stream_window::first);
+  const auto retained = std::min(received_, piece_.size() + streaming::stream_window::first);
   const auto bytes = retained + lines_.capacity() + item_bytes_;
   if (memory_.try_resize(bytes)) return std::nullopt;
   return refusal(buffers_full(bytes, "the upload was cancelled"));

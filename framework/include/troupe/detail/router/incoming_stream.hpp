@@ -19,7 +19,7 @@
 #include <troupe/router/call_error.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/client_stream_writer.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/message.hpp>
 
 namespace troupe::router {
@@ -90,12 +90,12 @@ class incoming_stream {
   runtime::item_queue<arrival, call_error> items_;
   item_admission admit_;  // empty unless memory is limited
   bool is_asked_for_ = false;
-  std::uint32_t first_credit_ = rpc::stream_window::first;  // not changed once there are items to read
+  std::uint32_t first_credit_ = streaming::stream_window::first;  // not changed once there are items to read
   std::atomic<std::uint64_t> from_{0};                      // an attempt; none: it has not begun
 
   // The reader's alone:
   attempt_id noted_;  // whose items `notes_` are of
-  rpc::receive_window notes_;
+  streaming::receive_window notes_;
   std::size_t deferred_credit_ = 0;
 
   std::atomic<bool> has_left_{false};

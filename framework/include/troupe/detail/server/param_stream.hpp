@@ -7,7 +7,7 @@
 
 #include <troupe/detail/runtime/item_queue.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/server/memory_charge.hpp>
 #include <troupe/detail/wire/message.hpp>
 
@@ -56,8 +56,8 @@ class param_stream {
   incoming_request* of_;                 // null once that has ended
   std::shared_ptr<peer_budget> budget_;  // null for callers in this process
   runtime::item_queue<queued_item, error> items_;
-  rpc::receive_window notes_;   // the handler's
-  rpc::stream_window window_;  // the server's
+  streaming::receive_window notes_;   // the handler's
+  streaming::stream_window window_;  // the server's
 };
 
 }  // namespace troupe::server

@@ -14,7 +14,7 @@
 
 #include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/server/param_stream.hpp>
 #include <troupe/detail/server/memory_charge.hpp>
 #include <troupe/detail/wire/stream.hpp>
@@ -95,7 +95,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   bool flushes_later_ : 1 = false;
   bool gives_items_ : 1 = false;
   bool awaits_resume_ : 1 = false;
-  rpc::stream_window window_;
+  streaming::stream_window window_;
   std::unique_ptr<param_stream> params_;
 };
 

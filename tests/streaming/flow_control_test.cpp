@@ -4,9 +4,9 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/detail/rpc/stream_window.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 
-using namespace troupe::rpc;
+using namespace troupe::streaming;
 
 TEST_CASE("an item of any length passes while there is any credit, and then none") {
   stream_window window;

@@ -6,16 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include <troupe/base/ids.hpp>
-#include <troupe/detail/rpc/stream_window.hpp>
-#include <troupe/detail/wire/stream.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 
-namespace troupe::router {
+namespace troupe::streaming {
 
 class replay_buffer {
  public:
   /// What is sent before any credit but the first has come: an upload of so much is repeated as any call.
-  static constexpr std::size_t kept_max = rpc::stream_window::first;
+  static constexpr std::size_t kept_max = stream_window::first;
 
   /// Whether anything was sent.
   bool is_any() const { return is_any_; }
@@ -48,12 +46,11 @@ class replay_buffer {
     is_whole_ = false;
     kept_ = {};
   }
-  /// All of it anew, for another reader. REQUIRES: is_whole.
-  template <class Send>
-  void repeat(attempt_id reader, Send&& send) {
+  /// Empties the buffer and returns the frames that were sent, to be added again for another replica.
+  /// REQUIRES: is_whole.
+  std::vector<std::byte> take_for_replay() {
     leaving_ = {};
-    for (auto& frame : wire::readdressed(std::exchange(kept_, {}), reader)) add(std::move(frame), send);
-    flush(send);
+    return std::exchange(kept_, {});
   }
 
  private:
@@ -65,4 +62,4 @@ class replay_buffer {
   bool is_whole_ = true;
 };
 
-}  // namespace troupe::router
+}  // namespace troupe::streaming

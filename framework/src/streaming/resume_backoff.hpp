@@ -5,23 +5,17 @@
 
 #include <chrono>
 #include <optional>
-#include <utility>
 
 #include <troupe/base/time.hpp>
 
-namespace troupe::router {
+namespace troupe::streaming {
 
-class stream_resume_backoff {
+class resume_backoff {
  public:
   static constexpr unsigned losses_max = 4;  // one after the other
 
   /// An item has come.
-  void progressed() {
-    losses_ = 0;
-    has_progressed_ = true;
-  }
-  /// Whether one has since this was asked last.
-  bool has_progressed() { return std::exchange(has_progressed_, false); }
+  void progressed() { losses_ = 0; }
   /// Its replica is lost. How long to wait; none: not again.
   std::optional<duration> lost(time_point now) {
     if (now - last_ > sound) losses_ = 0;
@@ -36,8 +30,7 @@ class stream_resume_backoff {
   static constexpr duration sound = std::chrono::seconds(10);
 
   unsigned losses_ = 0;
-  bool has_progressed_ = false;
   time_point last_{};
 };
 
-}  // namespace troupe::router
+}  // namespace troupe::streaming

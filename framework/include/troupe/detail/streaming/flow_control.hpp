@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <utility>
 
-namespace troupe::rpc {
+namespace troupe::streaming {
 
 /// Credit, as both ends count it: in bytes of frames, their headers included.
 class stream_window {
@@ -66,4 +66,4 @@ class receive_window {
   std::uint32_t since_wait_ = 0;  // or `widest`, where it is more
 };
 
-}  // namespace troupe::rpc
+}  // namespace troupe::streaming
