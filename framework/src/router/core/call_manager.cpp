@@ -5,6 +5,8 @@
 #include "router/core/hedge_delay.hpp"
 #include "router/core/call_manager.hpp"
 #include "router/core/call_sampler.hpp"
+#include "router/core/hedging.hpp"
+#include "router/core/owner_routing.hpp"
 
 namespace troupe::router {
 
@@ -101,6 +103,17 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
   }
 }
 
+void call_manager::seek_owner(call_state& call, time_point now, actions& out) {
+  const duration patience = settings_.affinity_patience;
+  const auto route = route_to_owner(call, service_of(call), links_, patience, random_, now, out);
+  if (route.replica) return launch(call, *route.replica, now, out);
+  park(call, now, out);
+  if (route.waits_for_connection && call.phase == phase::parked) {
+    call.wake = now + patience;
+    arm(call);
+  }
+}
+
 // The key's owner may be a replica whose first link is still being made, in a router that has just started,
 // or one beyond the aperture, to which there was no reason to make one.
 bool call_manager::waits_for_affinity_peer(const call_state& call, time_point now, actions& out) {
@@ -141,6 +154,73 @@ void call_manager::launch(call_state& call, const balancing::picked_replica& pic
                          static_cast<std::uint8_t>(index + (call.bounced ? 0 : 1)), call.spec.deadline - now,
                          bounce_at});
   if (index == 0) send_probes(call.spec.service, now, out);
+}
+
+// --- Load probes --------------------------------------------------------------------------------------
+
+// With first attempts, so that the rate of probes follows the rate of calls: further attempts, of which there
+// are more when replicas are in trouble, add none.
+void call_manager::send_probes(service_ref service, time_point now, actions& out) {
+  balancing::replica_set& replicas = services_[service].replicas;
+  while (const auto due = replicas.probe_due(random_, now)) {
+    ++counted_.probes;
+    out.push_back(probe{replicas.node_of(*due), service});
+  }
+}
+
+void call_manager::load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now) {
+  const auto* replica = links_.find_replica(by, service);
+  if (replica == nullptr) return;
+  ++counted_.probes_answered;
+  balancing::replica_set& replicas = services_[service].replicas;
+  replicas.probed(replica->index, replicas.life_of(replica->index), load, now);
+}
+
+// --- Backups and hedges -------------------------------------------------------------------------------
+
+void call_manager::look_at_stalled(call_state& call, time_point now, actions& out) {
+  const service_state& service = service_of(call);
+  const duration lately = stall_after(settings_, call, service, now);
+  if (is_long_work(call, service, lately, now)) {
+    call.wake = now + lately;
+    return arm(call);
+  }
+  call.backup = call_state::backup::wanted;
+  back_up(call, now, out);
+}
+
+void call_manager::back_up(call_state& call, time_point now, actions& out) {
+  if (now >= call.spec.deadline) return expire(call, now, out);
+  const auto planned = plan_backup(settings_, call, service_of(call), links_.nodes(), random_, now);
+  if (planned.budget_exhausted) ++counted_.budget_refusals;
+  if (!planned.replica) return arm(call);
+  ++counted_.backups;
+  launch(call, *planned.replica, now, out);
+}
+
+void call_manager::hedge(call_state& call, time_point now, actions& out) {
+  const auto planned = plan_hedge(settings_, call, service_of(call), random_, now);
+  if (planned.budget_exhausted) ++counted_.budget_refusals;
+  if (!planned.replica) return arm(call);
+  ++counted_.hedges;
+  launch(call, *planned.replica, now, out);
+}
+
+void call_manager::back_up_attempts_on(node_id node, time_point now, actions& out) {
+  for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
+    call_state& call = slab_.at(slot);
+    if (!needs_backup(call, node, links_.nodes())) continue;
+    if (call.has_owner) {
+      // Nobody else would execute it while its owner is only silent.
+      if (links_.find(node)->status != node_status::gone) continue;
+      const auto last = call.attempt(call.states.size() - 1);
+      out.push_back(withdraw{last, node});
+      answered(last, {retry::attempt_outcome::lost, code::unavailable, "its node is gone"}, now, out);
+      continue;
+    }
+    call.backup = call_state::backup::wanted;
+    back_up(call, now, out);
+  }
 }
 
 // --- Parked -------------------------------------------------------------------------------------------

@@ -6,8 +6,12 @@
 // entry of timer_wheel: `wake`, or the deadline if that is earlier. Whatever happens, it ends exactly once,
 // at its deadline at the latest.
 //
-// Nodes and links are the link book's. What became of them is reported here by node; these events are rare,
-// so they look at every slot: a list per node would cost every attempt.
+// Nodes and connections belong to peer_manager. Their events are reported here by node. These are rare, so
+// they scan every slot: a list per node would add a cost to every attempt.
+//
+// This class holds the state transitions. The decisions are free functions in hedging.hpp, owner_routing.hpp
+// and router/retry. Retries are not a separate class: they have no state of their own, and can lead to every
+// other transition.
 #pragma once
 
 #include <cstddef>
@@ -89,7 +93,7 @@ class call_manager {
   enum class payment : std::uint8_t { free, first_free, budget };
   enum class launched : bool { no, yes };
 
-  // Beginning, also anew (call_manager.cpp)
+  // Beginning, also anew
   /// An attempt at any replica that may take it; where there is none, the call is parked.
   void start(call_state& call, time_point now, actions& out);
   /// Whether the replica that its key prefers gets its link within a moment. Reaches out for it.
@@ -100,17 +104,15 @@ class call_manager {
   /// Waits for somebody who can take it, if anybody may come; else the call ends.
   void park(call_state& call, time_point now, actions& out);
 
-  // Virtual actors (call_manager_owners.cpp)
+  // Virtual actors
   /// An attempt at its key's owner, or at a replica that knows who that is.
   void seek_owner(call_state& call, time_point now, actions& out);
-  /// The attempt was not executed, and `owner` is said to have the key; nobody: that is not known there.
-  void follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now, actions& out);
 
-  // Probes (call_manager_probes.cpp)
+  // Probes
   /// Sends the probes that the service's picks have earned.
   void send_probes(service_ref service, time_point now, actions& out);
 
-  // Timers (call_manager.cpp)
+  // Timers
   /// Keeps the services' counts of parked calls.
   void set_phase(call_state& call, phase to);
   void leave_parking(call_state& call);
@@ -119,13 +121,13 @@ class call_manager {
   /// What its phase says is to be done at that time.
   void wake(call_state& call, time_point now, actions& out);
 
-  // Ending (call_manager.cpp)
+  // Ending
   /// Ends it for its deadline, and says as much of the attempts under way.
   void expire(call_state& call, time_point now, actions& out);
   /// Ends it, withdraws the attempts under way, and frees its slot.
   void finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out);
 
-  // Second attempts beside the first (call_manager_backups.cpp)
+  // Second attempts beside the first
   /// Attempts have taken several times as long as is usual: they are backed up, unless that is their work.
   void look_at_stalled(call_state& call, time_point now, actions& out);
   /// A further attempt for a call whose attempts have stalled or were lost, if there is somebody to make it
@@ -141,7 +143,8 @@ class call_manager {
   void repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);
   /// The attempt was refused as UNIMPLEMENTED: another replica is asked, where one may have the method.
   void seek_method(call_state& call, std::size_t attempt, time_point now, actions& out);
-  bool is_service_overloaded(const call_state& call, time_point now);
+  /// The attempt was not executed, and `owner` is said to have the key; nobody: that is not known there.
+  void follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now, actions& out);
   /// False where the repeat may not be made; then the call has ended.
   bool pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);
   void wait_to_repeat(call_state& call, const attempt_record& last, payment by, time_point now);

@@ -5,6 +5,7 @@
 #include "router/retry/retry_policy.hpp"
 #include "router/core/attempt.hpp"
 #include "router/core/call_manager.hpp"
+#include "router/core/owner_routing.hpp"
 
 namespace troupe::router {
 
@@ -15,11 +16,18 @@ namespace {
 constexpr std::uint32_t lost_suspected = 2;
 constexpr duration suspect_pause = 500ms;
 
-/// Whether a retry could only go back to a replica that is rejecting most calls.
-bool is_only_replica_overloaded(const call_state& call, service_state& service, random_source& random,
-                                time_point now) {
-  return service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0 &&
-         !pick_replica(call, balancing::request::again::no, service, random, now);
+/// Whether the whole service is overloaded, so that a retry would only add load. One replica's rejection or
+/// advice does not show that. The router also needs to be throttling the service, or to have no other replica.
+bool is_service_overloaded(const call_state& call, const attempt_record& last, service_state& service,
+                           random_source& random, time_point now) {
+  const auto is_throttling = [&] {
+    return service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0;
+  };
+  const auto has_tried_all = [&] {
+    return !pick_replica(call, balancing::request::again::no, service, random, now);
+  };
+  if (last.code == code::resource_exhausted && is_throttling() && has_tried_all()) return true;
+  return call.advice == rpc::advice::do_not_retry && (call.has_owner || is_throttling() || has_tried_all());
 }
 
 struct found_attempt {
@@ -150,6 +158,19 @@ void call_manager::failed(call_state& call, std::size_t attempt, time_point now,
   }
 }
 
+// A redirect is not a failure, so it uses neither an attempt nor the retry budget.
+void call_manager::follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now,
+                                actions& out) {
+  constexpr std::uint8_t immediate_redirects = 3;
+  service_of(call).owners->note(*call.spec.affinity, owner);
+  call.exempt_from_attempt_limit(attempt);
+  const attempt_record last = call.records[attempt];
+  if (call.excused <= immediate_redirects && owner != last.node) return start(call, now, out);
+  wait_to_repeat(call, last, payment::free, now);
+  call.wake = redirect_retry_time(call, last, call.wake, now);
+  arm(call);
+}
+
 // A replica that lacks a method lacks it in a moment, too: only links to others are waited for. Neither
 // attempts nor budget are spent, as an upgrade is no failure; what bounds it is how many a call remembers to
 // have asked.
@@ -170,14 +191,11 @@ void call_manager::seek_method(call_state& call, std::size_t attempt, time_point
 void call_manager::repeat(call_state& call, const attempt_record& last, payment by, time_point now,
                        actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
-  if (last.code == code::resource_exhausted &&
-      is_only_replica_overloaded(call, service_of(call), random_, now))
+  if (is_service_overloaded(call, last, service_of(call), random_, now)) {
     call.advice = rpc::advice::do_not_retry;
-  if (call.advice == rpc::advice::do_not_retry) {
-    if (is_service_overloaded(call, now))
-      return finish_call(call, {}, told_not_to_retry(view_of(call, now), last), now, out);
-    if (by == payment::first_free) by = payment::budget;
+    return finish_call(call, {}, told_not_to_retry(view_of(call, now), last), now, out);
   }
+  if (call.advice == rpc::advice::do_not_retry && by == payment::first_free) by = payment::budget;
   if (by != payment::free) {
     if (!pay_for_repeat(call, last, by, now, out)) return;
   } else if (last.fate == retry::attempt_outcome::never_sent && call.unsent < 100) {
@@ -188,15 +206,6 @@ void call_manager::repeat(call_state& call, const attempt_record& last, payment 
   if (!pick_replica(call, balancing::request::again::last_resort, service_of(call), random_, now))
     return park(call, now, out);
   wait_to_repeat(call, last, by, now);
-}
-
-// A replica that advises against repeats thinks that the others are as full as it is. Those who have asked
-// the others know better: it is so where most of them refuse, or where there is no other.
-bool call_manager::is_service_overloaded(const call_state& call, time_point now) {
-  service_state& service = service_of(call);
-  return call.has_owner ||
-         service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0 ||
-         !pick_replica(call, balancing::request::again::no, service, random_, now);
 }
 
 bool call_manager::pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now,

@@ -16,7 +16,7 @@
 #include "router/core/hedge_gate.hpp"
 #include "router/core/method_table.hpp"
 #include <troupe/router/core/options.hpp>
-#include "router/core/owner_hints.hpp"
+#include "router/core/owner_routing.hpp"
 #include "router/core/method_availability.hpp"
 #include <troupe/router/core/service_options.hpp>
 #include "router/core/service_metrics.hpp"
