@@ -1,9 +1,12 @@
 #include <algorithm>
+#include <span>
+#include <string>
 #include <utility>
 
 #include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
+#include "router/core/attempt_format.hpp"
 #include "router/router_actor.hpp"
 #include <troupe/detail/wire/call.hpp>
 #include "wire/control_frames.hpp"
@@ -13,18 +16,13 @@ namespace troupe::router {
 
 namespace {
 
-retry::attempt_outcome fate_of(wire::ending how) {
-  switch (how) {
-    case wire::ending::refused:
-      return retry::attempt_outcome::refused;
-    case wire::ending::bounced:
-      return retry::attempt_outcome::bounced;
-    case wire::ending::executed:
-      return retry::attempt_outcome::answered;
-    case wire::ending::abandoned:
-      return retry::attempt_outcome::lost;
-  }
-  return retry::attempt_outcome::answered;
+std::string outcome_of(std::span<const router::attempt_record> history, std::size_t attempt,
+                       rpc::safety declared) {
+  const auto& it = history[attempt];
+  const auto* next = attempt + 1 < history.size() ? &history[attempt + 1] : nullptr;
+  auto text = router::outcome_text(it);
+  if (it.fate != retry::attempt_outcome::answered) text += " -> " + router::sequel_text(it, next, declared);
+  return text;
 }
 
 duration age_of(const outgoing_call& call, time_point now) {
@@ -45,8 +43,7 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
       complain_(shared.log, "calls"),
       core_(options, shared.self.node(), shared.zone,
             mix(shared.self.node().value ^ shared.self.epoch().value), runtime::now()),
-      attempts_(core_, streams_, actions_, [this] { run_actions(); }),
-      links_(shared, *this, attempts_),
+      links_(shared, *this, *this),
       streams_(
           {.call = [this](call_ptr what, duration wait) { resume_stream(std::move(what), wait); },
            .credit =
@@ -305,6 +302,30 @@ void router_actor::perform(router::finish& what, time_point now) {
   complete_call(std::move(call));
 }
 
+call_error router_actor::failure_of(outgoing_call& call, router::finish& what, time_point now) {
+  auto problem = call.failure(what.failure.code, std::move(what.failure.text));
+  problem.took = now - call.started;
+  problem.allowed = call.deadline - call.started;
+  problem.advice = what.advice;
+  if (what.call) problem.call = call_name(shared_.self, what.call);
+  const auto history = core_.history(call.id);
+  problem.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
+  router::note_unknown_outcome(problem.text, history, call.traits.safety);
+  for (std::size_t i = 0; i < history.size(); ++i) {
+    const auto& attempt = history[i];
+    if (!what.winner) call.replica = attempt.node;
+    auto [name, address] = links_.label_of(attempt.node);
+    call_attempt shown;
+    shown.node = std::move(name);
+    shown.address = std::move(address);
+    shown.score = attempt.score;
+    shown.took = (attempt.ended == attempt.started ? now : attempt.ended) - attempt.started;
+    shown.outcome = outcome_of(history, i, call.traits.safety);
+    problem.attempts.push_back(std::move(shown));
+  }
+  return problem;
+}
+
 void router_actor::complete_call(call_ptr call) {
   if (call->items) streams_.forget(*call);
   // What users have written must not end the node's router.
@@ -327,78 +348,6 @@ void router_actor::complete_call(call_ptr call) {
   } catch (...) {
     told("something that is no exception");
   }
-}
-
-// --- What is heard -----------------------------------------------------------------------------------------
-
-void router_actor::on_node_change(const router::node_view& now_known, time_point now) {
-  std::vector<std::string_view> added;
-  for (const auto& service : now_known.services)
-    if (!core_.is_served_by(now_known.self, service.name)) added.push_back(service.name);
-  core_.node_changed(now_known, now, actions_);
-  run_actions();
-  for (const auto service : added)
-    if (core_.is_served_by(now_known.self, service))
-      streams_.spread(service, now_known.self, core_.replicas_of(service), now);
-  if (now_known.status == router::node_status::draining) streams_.avoid(now_known.self.node);
-}
-
-void router_actor::on_link_up(node_id to, wire::feature_set agreed, time_point now) {
-  const bool answers = agreed.has(wire::feature::load_queries);
-  core_.link_up(to, now, actions_, answers ? router::probes::answered : router::probes::ignored);
-  run_actions();
-}
-
-void router_actor::on_link_down(node_id to, const std::string& why, time_point now) {
-  core_.link_down(to, why, now, actions_);
-  run_actions();
-  streams_.lose(to, why, now);  // only now does the router look elsewhere
-}
-
-void router_actor::on_congestion(node_id to, net::connection::owner::congestion what, time_point now) {
-  const auto begins = what == net::connection::owner::congestion::begins;
-  core_.link_congested(to, begins ? router::router_core::congested::yes : router::router_core::congested::no, now,
-                       actions_);
-  run_actions();
-}
-
-result<void> router_actor::on_reply(node_id from, wire::message_ptr reply, time_point now) {
-  const auto said = wire::read_reply(*reply);
-  if (!said) return said.error();
-  if (streams_.end(from, *said, reply, now)) return {};
-  router::answer what;
-  what.load = &said->load;
-  what.from = from;
-  if (const auto& failed = said->failed) {
-    what.fate = fate_of(failed->how);
-    what.code = failed->code;
-    what.text = failed->text;
-    what.owner = failed->owner;
-    what.advice = answer_.advice = failed->advice;
-    if (what.fate == retry::attempt_outcome::answered) answer_.problem = error{what.code, std::string(what.text)};
-  }
-  answer_.message = std::move(reply);
-  answer_.results = said->results;
-  answer_.from = from;
-  answer_.opens = said->opens ? said->stream_credit : 0;
-  core_.answered(said->attempt, what, now, actions_);
-  run_actions();
-  answer_.message.reset();
-  answer_.problem.reset();
-  return {};
-}
-
-void router_actor::read_local(wire::frame answer, time_point now) {
-  auto opened = wire::open(std::move(answer), shared_.links.frames);
-  const auto self = shared_.self.node();
-  const auto read = !opened                                        ? opened.error()
-                    : (*opened)->kind() == wire::frame_kind::reply ? on_reply(self, std::move(*opened), now)
-                                                                   : on_stream(self, std::move(*opened));
-  if (!read) shared_.log->error("a local answer: {}", read.error().text);
-}
-
-void router_actor::on_load(node_id from, const wire::load_answer& said, time_point now) {
-  if (const auto service = core_.find_service(said.service)) core_.load_told(from, *service, said.load, now);
 }
 
 // --- Membership ------------------------------------------------------------------------------------

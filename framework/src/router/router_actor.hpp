@@ -8,6 +8,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,6 @@
 #include "router/node_change.hpp"
 #include "router/open_streams.hpp"
 #include <troupe/detail/router/outgoing_call.hpp>
-#include "router/router_attempts.hpp"
 #include "router/channel_impl.hpp"
 #include "router/core/router_core.hpp"
 #include "net/timer.hpp"
@@ -30,7 +30,9 @@
 
 namespace troupe::router {
 
-class router_actor final : public runtime::pinned_actor, private connection_pool::listener {
+class router_actor final : public runtime::pinned_actor,
+                           private connection_pool::listener,
+                           private connection_pool::attempt_owner {
  public:
   router_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
                const router::options& options, std::shared_ptr<channel_impl> port);
@@ -93,6 +95,7 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   void turn() override;
 
  private:
+  // Called by the connection pool (router_events.cpp).
   void on_node_change(const router::node_view& now_known, time_point now) override;
   void on_link_up(node_id to, wire::feature_set agreed, time_point now) override;
   void on_link_down(node_id to, const std::string& why, time_point now) override;
@@ -109,6 +112,11 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
     silent_.push_back(from);
   }
   void on_batch_end(time_point) override { arm(); }
+  std::vector<attempt_id> attempts_on(node_id node) const override;
+  bool is_in_flight(attempt_id attempt, node_id node) const override;
+  void on_link_replaced(const std::set<attempt_id>& attempts, duration time_left, time_point now) override;
+  void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& why,
+                        time_point now) override;
 
   void begin_call(call_ptr call, time_point now);
   void read_local(wire::frame answer, time_point now);
@@ -136,7 +144,6 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   router::router_core core_;
   std::unique_ptr<net::timer> timer_;
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
-  router_attempts attempts_;
   connection_pool links_;
   open_streams streams_;
   std::vector<node_id> silent_;  // since when is known, but not to their streams yet

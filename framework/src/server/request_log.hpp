@@ -13,9 +13,18 @@
 #include <troupe/base/time.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/trace_context.hpp>
-#include "server/request_observer.hpp"
+#include "server/incoming_request.hpp"
 
 namespace troupe::server {
+
+/// Sees every request that the node has executed. Tracing and recording implement it.
+class request_observer {
+ public:
+  virtual ~request_observer() = default;
+
+  /// On the event loop, before the answer leaves. It changes nothing of `one`, and does not throw.
+  virtual void note(incoming_request& one, std::string_view service, code how) = 0;
+};
 
 struct served_request {
   rpc::trace_context trace;  // with the span of the attempt

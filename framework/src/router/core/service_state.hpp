@@ -1,20 +1,24 @@
 // What the router keeps for one service: its replicas' statistics, how it chooses, what it may repeat.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/balancing/policy.hpp>
 #include "balancing/replica_set.hpp"
+#include "base/method_metrics.hpp"
 #include <troupe/base/hash.hpp>
+#include <troupe/base/method_id.hpp>
 #include "router/retry/budget.hpp"
 #include "router/retry/throttle.hpp"
 #include <troupe/router/core/call.hpp>
 #include "router/core/hedge_gate.hpp"
-#include "router/core/method_table.hpp"
 #include <troupe/router/core/options.hpp>
 #include "router/core/owner_routing.hpp"
 #include "router/core/method_availability.hpp"
@@ -22,6 +26,34 @@
 #include "router/core/service_metrics.hpp"
 
 namespace troupe::router {
+
+/// Gives the methods of one service small consecutive indices, by which the router keeps their statistics.
+class method_table {
+ public:
+  /// Indices are assigned in the order of first use. Methods beyond `method_metrics::methods_max` share the last
+  /// index. O(methods).
+  std::uint32_t intern(method_id method) {
+    auto found = std::find(methods_.begin(), methods_.end(), method);
+    if (found == methods_.end()) {
+      if (methods_.size() < method_metrics::methods_max) methods_.push_back(method);
+      found = methods_.end() - 1;
+    }
+    return static_cast<std::uint32_t>(found - methods_.begin());
+  }
+  /// `size()` if the method has no index. An interface id of 0 matches the first method with that ordinal.
+  std::uint32_t find(method_id method) const {
+    const auto found = std::find_if(methods_.begin(), methods_.end(), [method](method_id known) {
+      return method.interface_id == 0 ? known.ordinal == method.ordinal : known == method;
+    });
+    return static_cast<std::uint32_t>(found - methods_.begin());
+  }
+  std::uint32_t size() const { return static_cast<std::uint32_t>(methods_.size()); }
+  /// Requires `index < size()`.
+  method_id operator[](std::uint32_t index) const { return methods_[index]; }
+
+ private:
+  std::vector<method_id> methods_;
+};
 
 struct service_state {
   /// `settings` must be valid.
