@@ -89,7 +89,7 @@ TEST_CASE("a short message waits for no long one, whichever way they go") {
   const auto long_one = std::make_shared<capnp::MallocMessageBuilder>(64);
   make_item(*long_one, 16'000'000, 7);
   where.on_loop([&] {
-    CHECK(pair.a->cuts(wire::message_words(*long_one)));
+    CHECK(pair.a->needs_chunking(wire::message_words(*long_one)));
     for (auto* each : {pair.a.get(), pair.b.get()}) {
       CHECK(each->send_long(*long_one, long_one, 1) == connection::sent::yes);
       (void)send_bytes(*each, 10, 1);
@@ -135,7 +135,7 @@ TEST_CASE("a link may be closed while it hands frames over: nothing comes after"
   });
   REQUIRE(where.eventually([&] { return pair.at_b.closed; }));
   CHECK(pair.at_b.why == "enough");
-  CHECK(where.on_loop([&] { return pair.b->now() == connection::phase::closed; }));
+  CHECK(where.on_loop([&] { return pair.b->state() == connection::phase::closed; }));
   CHECK(where.on_loop([&] { return send_bytes(*pair.b, 10, 1); }) == connection::sent::closed);
   CHECK_FALSE(pair.at_a.closed);
   where.on_loop([&] { where.loop().dispose(std::move(pair.b)); });

@@ -154,7 +154,7 @@ class ingress_fixture {
   }
   std::pair<std::vector<runtime::connection_stats>, runtime::counters> told() const {
     std::pair<std::vector<runtime::connection_stats>, runtime::counters> all;
-    door->tell(all.first, all.second);
+    door->collect_stats(all.first, all.second);
     return all;
   }
 

@@ -24,9 +24,9 @@ using troupe::server::test::arrives;
 using troupe::server::test::failure_of;
 using troupe::server::test::request_text;
 
-/// A desk with one service, one caller in this process, and what it was answered.
-struct desk_fixture {
-  explicit desk_fixture(hosting how = {})
+/// A dispatcher with one service, one caller in this process, and what it was answered.
+struct dispatcher_fixture {
+  explicit dispatcher_fixture(hosting how = {})
       : echo({.name = "test.Echo",
               .how = std::move(how),
               .authorizer = troupe::server::test::echo_authorizer()}) {
@@ -35,11 +35,11 @@ struct desk_fixture {
     echo.core.life().began();
     local.node = std::make_shared<const sender>(sender{{{7}, {1}}, "shop-1"});
     local.features = wire::feature_set::all();
-    desk.open([] {}, [this] { ++left_in_drain; });
+    dispatcher.open([] {}, [this] { ++left_in_drain; });
   }
-  ~desk_fixture() { take(); }  // what is left is handed back while there is a desk
+  ~dispatcher_fixture() { take(); }  // what is left is handed back while there is a dispatcher
 
-  void send(const request_text& what = {}) { desk.take(arrives(what, runtime::now()), local, &echo); }
+  void send(const request_text& what = {}) { dispatcher.on_request(arrives(what, runtime::now()), local, &echo); }
   /// What waits in the service's queue.
   std::vector<request_ptr> take() {
     std::vector<runtime::run_queue::item> items;
@@ -63,7 +63,7 @@ struct desk_fixture {
   int left_in_drain = 0;
   hosted_service echo;
   client_session local;
-  request_dispatcher desk{shared,
+  request_dispatcher dispatcher{shared,
                     {},
                     {.local_answer = [this](wire::frame answer) { answers.push_back(std::move(answer)); },
                      .wake_by = [this](time_point at) { woken = at; }}};
@@ -73,7 +73,7 @@ struct desk_fixture {
 }  // namespace
 
 TEST_CASE("methods with the same sum of interface id and ordinal have their own statistics") {
-  desk_fixture fixture;
+  dispatcher_fixture fixture;
   fixture.echo.spec.authorizer = {
       std::make_shared<const security::authorization_policy>(),
       "test.Echo",
@@ -84,10 +84,10 @@ TEST_CASE("methods with the same sum of interface id and ordinal have their own 
 }
 
 TEST_CASE("a request goes to its service's queue, counts as in flight, and its answer brings the load") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.send({.attempt = 3});
   it.send({.attempt = 4});
-  CHECK(it.desk.in_flight() == 2);
+  CHECK(it.dispatcher.in_flight() == 2);
   CHECK(it.local.in_flight_of(&it.echo) == 2);
   auto waiting = it.take();
   REQUIRE(waiting.size() == 2);
@@ -101,20 +101,20 @@ TEST_CASE("a request goes to its service's queue, counts as in flight, and its a
   CHECK(it.answer().isResults());
   CHECK(it.answer().getLoad().getInFlight() == 2);  // itself included
   CHECK(it.answer().getLoad().getYours() == 2);
-  CHECK(it.desk.in_flight() == 1);
+  CHECK(it.dispatcher.in_flight() == 1);
   CHECK(it.local.in_flight_of(&it.echo) == 1);
   CHECK(it.echo.core.counters().requests == 2);
 }
 
 TEST_CASE("who is not let in is answered at once, with the load") {
-  desk_fixture it({.in_flight_max = 2});
+  dispatcher_fixture it({.in_flight_max = 2});
   SUBCASE("its service is not here") {
-    it.desk.take(arrives({}, runtime::now()), it.local, nullptr);
+    it.dispatcher.on_request(arrives({}, runtime::now()), it.local, nullptr);
     CHECK(code_from_wire(it.answer().getFailure().getCode()) == code::unavailable);
     CHECK_FALSE(it.answer().getLoad().getDraining());
   }
   SUBCASE("the node drains") {
-    it.desk.drain(never);
+    it.dispatcher.drain(never);
     it.send();
     CHECK(code_from_wire(it.answer().getFailure().getCode()) == code::unavailable);
     CHECK(it.answer().getLoad().getDraining());
@@ -140,38 +140,38 @@ TEST_CASE("who is not let in is answered at once, with the load") {
 }
 
 TEST_CASE("a drain is over when the last request has left, and whoever waits for that is told") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.send();
-  it.desk.drain(never);
-  CHECK_FALSE(it.desk.drained(runtime::now()));
+  it.dispatcher.drain(never);
+  CHECK_FALSE(it.dispatcher.drained(runtime::now()));
   it.take().clear();
   CHECK(it.left_in_drain == 1);
-  CHECK(it.desk.drained(runtime::now()));
+  CHECK(it.dispatcher.drained(runtime::now()));
 }
 
 TEST_CASE("whose link was made without bouncing is let in, whatever its requests say") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.local.features = wire::feature_set::all().without(wire::feature::bouncing);
   it.send();
   it.send({.bounce_at = 1});
   CHECK(it.answers.empty());
-  CHECK(it.desk.in_flight() == 2);
+  CHECK(it.dispatcher.in_flight() == 2);
 }
 
 TEST_CASE("a request whose link has gone is executed or not, and answered to nobody") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.send();
-  it.desk.forget(it.local);
+  it.dispatcher.forget(it.local);
   auto waiting = it.take();
   CHECK(waiting.at(0)->cancelled());
   waiting.clear();
   CHECK(it.answers.empty());
-  CHECK(it.desk.in_flight() == 0);
+  CHECK(it.dispatcher.in_flight() == 0);
   CHECK(it.echo.core.counters().expired == 1);
 }
 
 TEST_CASE("a handler that goes on beyond its request's deadline frees the room, and is told") {
-  desk_fixture it({.in_flight_max = 2});
+  dispatcher_fixture it({.in_flight_max = 2});
   const auto full = [&] {
     const auto before = it.answers.size();
     it.send({.criticality = rpc::criticality::critical});
@@ -182,9 +182,9 @@ TEST_CASE("a handler that goes on beyond its request's deadline frees the room, 
   auto waiting = it.take();
   CHECK(waiting.at(0)->take_turn(nullptr, runtime::now()));
   CHECK(full());
-  it.desk.free_overdue(it.local, runtime::now() + 1500ms);  // it may be on its way back
+  it.dispatcher.free_overdue(it.local, runtime::now() + 1500ms);  // it may be on its way back
   CHECK(full());
-  it.desk.free_overdue(it.local, runtime::now() + 3s);
+  it.dispatcher.free_overdue(it.local, runtime::now() + 3s);
   CHECK(report_of(it.echo, runtime::now()).overdue == 1);
   CHECK(report_of(it.echo, runtime::now()).in_flight == 1);
   CHECK_FALSE(full());
@@ -196,10 +196,10 @@ TEST_CASE("a handler that goes on beyond its request's deadline frees the room, 
 }
 
 TEST_CASE("a request that the queue rejects is released, and counted with its reason") {
-  desk_fixture fixture;
+  dispatcher_fixture fixture;
   fixture.send();
   fixture.take().at(0)->reject({.reason = admission::reject_reason::priority_shedding, .count = 12});
-  CHECK(fixture.desk.in_flight() == 0);
+  CHECK(fixture.dispatcher.in_flight() == 0);
   CHECK(fixture.answer().getLoad().getOverloaded());
   CHECK_FALSE(fixture.answer().getFailure().getExecuted());
   const auto& counters = fixture.echo.core.counters();
@@ -211,15 +211,15 @@ TEST_CASE("a request that the queue rejects is released, and counted with its re
 }
 
 TEST_CASE("an injected fault holds requests back, or fails them") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.echo.core.set_fault({.delay = 50ms});
   it.send();
   CHECK(it.take().empty());
-  CHECK(it.woken == it.desk.next_delivery());
-  it.desk.deliver_due(it.woken - 1ms);
+  CHECK(it.woken == it.dispatcher.next_delivery());
+  it.dispatcher.deliver_due(it.woken - 1ms);
   CHECK(it.take().empty());
-  it.desk.deliver_due(it.woken);
-  CHECK(it.desk.next_delivery() == never);
+  it.dispatcher.deliver_due(it.woken);
+  CHECK(it.dispatcher.next_delivery() == never);
   {
     const auto delayed = it.take();
     REQUIRE(delayed.size() == 1);
@@ -232,7 +232,7 @@ TEST_CASE("an injected fault holds requests back, or fails them") {
 }
 
 TEST_CASE("results over the frame's limit are answered with an error in their place") {
-  desk_fixture it;
+  dispatcher_fixture it;
   it.shared.links.frames.words_max = 128;
   it.send({.attempt = 5});
   auto waiting = it.take();
@@ -249,7 +249,7 @@ TEST_CASE("results over the frame's limit are answered with an error in their pl
 namespace {
 
 /// Gives the fixture's caller a memory budget of 8 MiB.
-std::shared_ptr<peer_budget> limit_caller(desk_fixture& fixture) {
+std::shared_ptr<peer_budget> limit_caller(dispatcher_fixture& fixture) {
   auto limited = *fixture.local.node;
   limited.budget =
       std::make_shared<peer_budget>(8u << 20, 1u << 20, std::make_shared<node_backlog>(1u << 30));
@@ -260,7 +260,7 @@ std::shared_ptr<peer_budget> limit_caller(desk_fixture& fixture) {
 }  // namespace
 
 TEST_CASE("a request waits outside the in-flight limit while its caller has unread responses") {
-  desk_fixture it;
+  dispatcher_fixture it;
   const auto budget = limit_caller(it);
   it.send({.remaining = 60s});
   memory_charge unread(budget, memory_use::responses, 3u << 20);
@@ -270,12 +270,12 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   first.clear();
   CHECK(it.answers.empty());
   CHECK(it.echo.core.in_flight() == 0);
-  CHECK(it.desk.in_flight() == 1);  // a drain waits for it
-  CHECK(it.woken == it.desk.next_delivery());
-  it.desk.deliver_due(it.desk.next_delivery());
+  CHECK(it.dispatcher.in_flight() == 1);  // a drain waits for it
+  CHECK(it.woken == it.dispatcher.next_delivery());
+  it.dispatcher.deliver_due(it.dispatcher.next_delivery());
   CHECK(it.take().empty());
   unread.set(0);
-  it.desk.deliver_due(it.desk.next_delivery());
+  it.dispatcher.deliver_due(it.dispatcher.next_delivery());
   auto second = it.take();
   REQUIRE(second.size() == 1);
   CHECK(second[0]->deadline() == deadline);
@@ -286,11 +286,11 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   CHECK(it.echo.core.counters().requests == 1);
   CHECK(it.echo.core.in_flight() == 0);
   CHECK(budget->used(memory_use::requests) == 0);
-  CHECK(it.desk.next_delivery() == never);
+  CHECK(it.dispatcher.next_delivery() == never);
 }
 
 TEST_CASE("the error for a caller over its memory budget names the option") {
-  desk_fixture it;
+  dispatcher_fixture it;
   const auto budget = limit_caller(it);
   SUBCASE("a new request is not executed") {
     const memory_charge streams(budget, memory_use::requests, 4u << 20);
@@ -313,18 +313,18 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
 }
 
 TEST_CASE("a request with aliased pointers fails before any handler sees it") {
-  desk_fixture it;
+  dispatcher_fixture it;
   capnp::MallocMessageBuilder message(8192);
   wire::test::fill_aliased(message.initRoot<wire::idl::Frame>().initRequest().getParams());
   const auto now = runtime::now();
-  it.desk.take(std::make_unique<incoming_request>(wire::copy_to_frame(message), wire::frame_limits{}, now),
+  it.dispatcher.on_request(std::make_unique<incoming_request>(wire::copy_to_frame(message), wire::frame_limits{}, now),
                it.local, &it.echo);
   CHECK(it.take().empty());
   CHECK(it.answer().getFailure().getCode() == static_cast<std::uint16_t>(code::invalid_argument));
 }
 
 TEST_CASE("a stream waits while its reader has unread responses, whatever credit it has") {
-  desk_fixture it;
+  dispatcher_fixture it;
   const auto budget = limit_caller(it);
   it.send({.remaining = 60s});
   auto running = it.take();
@@ -345,18 +345,18 @@ TEST_CASE("a stream waits while its reader has unread responses, whatever credit
   CHECK_FALSE(stream->has_room());
   bool resumed = false;
   stream->when_ready([&] { resumed = true; });
-  it.desk.deliver_due(it.desk.next_delivery());
+  it.dispatcher.deliver_due(it.dispatcher.next_delivery());
   run_turns();
   CHECK_FALSE(resumed);
   unread.set(0);
-  it.desk.deliver_due(it.desk.next_delivery());
+  it.dispatcher.deliver_due(it.dispatcher.next_delivery());
   run_turns();
   CHECK(resumed);
   stream->close();
 }
 
 TEST_CASE("reusing the attempt id of an open stream ends that stream, and neither outlives the link") {
-  desk_fixture it;
+  dispatcher_fixture it;
   auto link = std::make_unique<client_session>();
   link->node = it.local.node;
   link->features = it.local.features;
@@ -365,7 +365,7 @@ TEST_CASE("reusing the attempt id of an open stream ends that stream, and neithe
   std::vector<request_ptr> requests;
   std::vector<std::shared_ptr<result_stream>> streams;
   for (int i = 0; i < 2; ++i) {
-    it.desk.take(arrives({.attempt = 5, .remaining = 60s}, runtime::now()), *link, &it.echo);
+    it.dispatcher.on_request(arrives({.attempt = 5, .remaining = 60s}, runtime::now()), *link, &it.echo);
     auto& request = *requests.emplace_back(std::move(it.take().at(0)));
     REQUIRE(request.take_turn(nullptr, runtime::now()));
     streams.push_back(std::make_shared<result_stream>(request));
@@ -374,7 +374,7 @@ TEST_CASE("reusing the attempt id of an open stream ends that stream, and neithe
   }
   CHECK(requests[0]->cancelled());
   CHECK_FALSE(requests[1]->cancelled());
-  it.desk.forget(*link);
+  it.dispatcher.forget(*link);
   link.reset();
   for (const auto& request : requests) REQUIRE(request->notes.from == nullptr);
   const auto answered = it.answers.size();

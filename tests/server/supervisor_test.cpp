@@ -121,7 +121,7 @@ class supervisor_fixture {
   std::vector<service_report> told() {
     return in_turn([&] {
       std::vector<service_report> all;
-      services().tell(all, runtime::now());
+      services().collect_stats(all, runtime::now());
       return all;
     });
   }

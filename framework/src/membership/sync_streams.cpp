@@ -92,7 +92,7 @@ void sync_streams::on_frames(net::connection& which, std::vector<wire::frame>& f
   auto& on = dialled_.at(which.tag);
   for (auto& frame : frames) {
     if (const auto read = read_frame(on, std::move(frame)); !read) which.close(read.error().text);
-    if (which.now() != net::connection::phase::open) break;
+    if (which.state() != net::connection::phase::open) break;
   }
   party_.settle();
 }
@@ -141,7 +141,7 @@ bool sync_streams::send(dialled& on, const membership::sync_message& what) {
     return false;
   }
   (void)connection.send(wire::sync_frame(bytes), net::connection::when_full::append);
-  return connection.now() == net::connection::phase::open;
+  return connection.state() == net::connection::phase::open;
 }
 
 result<membership::sync_message> sync_streams::open(security::gossip_encryption::stream& sealed,

@@ -140,7 +140,7 @@ connection::sent connection::send(capnp::MessageBuilder& message, when_full poli
   return sent::yes;
 }
 
-bool connection::cuts(std::size_t words) const {
+bool connection::needs_chunking(std::size_t words) const {
   return takes_chunks_ && wire::header_bytes + words * sizeof(capnp::word) > wire::whole_bytes_max;
 }
 

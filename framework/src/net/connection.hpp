@@ -67,7 +67,7 @@ class connection final : public watched_fd {
   sent send(capnp::MessageBuilder& message, when_full policy);
   /// Whether a message of so many words (wire::message_words) is long, and the peer takes it in chunks: then
   /// `send_long` is the better way.
-  bool cuts(std::size_t words) const;
+  bool needs_chunking(std::size_t words) const;
   /// It leaves from where it lies: `hold` keeps it until then, as wire::chunk_writer::add says. Never `full`.
   sent send_long(capnp::MessageBuilder& message, std::shared_ptr<const void> hold, std::uint64_t which);
   /// The rest of that message does not leave. False: it has left.
@@ -103,7 +103,7 @@ class connection final : public watched_fd {
     splitter_.filter_partial_messages(keep);
   }
 
-  phase now() const { return phase_; }
+  phase state() const { return phase_; }
   /// It never opened, as the connection could not be established; or what came then was no hello.
   bool failed_to_open() const { return failed_to_open_; }
   /// Whether that is the peer's wish.

@@ -52,7 +52,7 @@ void client_stream_writer::send(std::vector<std::byte> frame) {
     sent_ += frame.size();
     reader = reader_;
   }
-  port_->tell({.of = reader, .by = shared_from_this(), .frame = std::move(frame)});
+  channel_->tell({.of = reader, .by = shared_from_this(), .frame = std::move(frame)});
 }
 
 void client_stream_writer::begin(attempt_id by, std::size_t credit) {

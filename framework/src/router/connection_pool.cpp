@@ -59,7 +59,7 @@ void connection_pool::learn(const node_change& what, time_point now) {
   to.address = what.address;
   to.view = what.view;
   // The router first: a link that closes to a node it still counts on would be dialled again at once.
-  told_.on_node_change(what.view, now);
+  listener_.on_node_change(what.view, now);
   if (to.connection && (moved || (gone && !leaves)))
     to.connection->close(gone ? "the node is gone" : "the node has moved");
   if (gone && !to.connection) peers_.erase(id);
@@ -76,14 +76,14 @@ connection_pool::label connection_pool::label_of(node_id node) const {
 
 void connection_pool::dial(node_id to, time_point now) {
   const auto found = peers_.find(to);
-  if (found == peers_.end()) return told_.on_link_down(to, "its address is not known", now);
+  if (found == peers_.end()) return listener_.on_link_down(to, "its address is not known", now);
   auto& other = found->second;
   if (other.connection) {
-    if (other.welcomed) told_.on_link_up(to, other.features, now);
+    if (other.welcomed) listener_.on_link_up(to, other.features, now);
     return;
   }
   auto dialled = shared_.connector.dial(other.address, *this);
-  if (!dialled) return told_.on_link_down(to, dialled.error().text, now);
+  if (!dialled) return listener_.on_link_down(to, dialled.error().text, now);
   other.connection = std::move(*dialled);
   other.connection->tag = to.value;
   other.welcomed = false;
@@ -148,13 +148,13 @@ void connection_pool::on_closed(net::connection& which, const std::string& why) 
   if (which.refused() == net::refusal::of_this_key)
     dial(from.id, now);
   else
-    told_.on_link_down(from.id, why, now);
-  told_.on_batch_end(now);
+    listener_.on_link_down(from.id, why, now);
+  listener_.on_batch_end(now);
 }
 
 void connection_pool::on_congestion(net::connection& which, congestion what) {
   if (&which != peers_.at(node_id{which.tag}).connection.get()) return;
-  told_.on_congestion(node_id{which.tag}, what, runtime::now());
+  listener_.on_congestion(node_id{which.tag}, what, runtime::now());
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
@@ -163,7 +163,7 @@ void connection_pool::on_frames(net::connection& which, std::vector<wire::frame>
   auto& from = peers_.at(node_id{which.tag});
   const auto now = runtime::now();
   if (&which == from.connection.get()) from.health.pulse.heard(now);
-  if (from.welcomed) told_.on_heard(from.id, now);
+  if (from.welcomed) listener_.on_heard(from.id, now);
   for (auto& frame : frames) {
     const auto read = &which == from.next.get() ? change_over(from, std::move(frame), now)
                                                 : read_frame(from, std::move(frame), now);
@@ -171,9 +171,9 @@ void connection_pool::on_frames(net::connection& which, std::vector<wire::frame>
       ++bad_frames_;
       which.close(read.error().text);
     }
-    if (which.now() != net::connection::phase::open) break;
+    if (which.state() != net::connection::phase::open) break;
   }
-  told_.on_batch_end(now);
+  listener_.on_batch_end(now);
 }
 
 void connection_pool::on_unfinished(net::connection& which, std::size_t partial_bytes) {
@@ -186,9 +186,9 @@ void connection_pool::on_unfinished(net::connection& which, std::size_t partial_
   const auto now = runtime::now();
   which.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t bytes) {
     const auto attempt = wire::peek_attempt(received);
-    return !attempt || told_.on_partial_message(from, *attempt, bytes, now);
+    return !attempt || listener_.on_partial_message(from, *attempt, bytes, now);
   });
-  told_.on_batch_end(now);
+  listener_.on_batch_end(now);
 }
 
 result<void> connection_pool::read_frame(peer& from, wire::frame what, time_point now) {
@@ -197,9 +197,9 @@ result<void> connection_pool::read_frame(peer& from, wire::frame what, time_poin
   const auto& message = **opened;
   const auto kind = message.kind();
   if (kind == wire::frame_kind::reply && from.welcomed)
-    return told_.on_reply(from.id, std::move(*opened), now);
+    return listener_.on_reply(from.id, std::move(*opened), now);
   if ((kind == wire::frame_kind::item || kind == wire::frame_kind::credit) && from.welcomed)
-    return told_.on_stream(from.id, std::move(*opened));
+    return listener_.on_stream(from.id, std::move(*opened));
   if (kind == wire::frame_kind::pong) return {};  // hearing it was all
   if (!from.welcomed) return read_welcome(from, message, now), result<void>{};
   if (kind == wire::frame_kind::load_answer && from.features.has(wire::feature::load_queries))
@@ -231,13 +231,13 @@ void connection_pool::read_welcome(peer& from, const wire::message& answer, time
   from.renewal = router::link_renewal(shared_.links.age_max, validity_of(*from.connection), now);
   shared_.log->debug("link to {} at {} with {}", said.name, to_string(from.address), to_string(features));
   from.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
-  told_.on_link_up(from.id, from.features, now);
+  listener_.on_link_up(from.id, from.features, now);
 }
 
 result<void> connection_pool::read_load_answer(const peer& from, const wire::message& message, time_point now) {
   const auto said = wire::read_load_answer(message);
   if (!said) return said.error();
-  told_.on_load(from.id, *said, now);
+  listener_.on_load(from.id, *said, now);
   return {};
 }
 
@@ -247,7 +247,7 @@ result<void> connection_pool::read_go_away(peer& from, const wire::message& mess
   if (from.view.status == router::node_status::gone) return {};  // newer news came first
   shared_.log->info("node {} takes no more calls: {}", from.name, said->why);
   from.view.status = router::node_status::draining;
-  told_.on_node_change(from.view, now);
+  listener_.on_node_change(from.view, now);
   return {};
 }
 
@@ -291,7 +291,7 @@ result<void> connection_pool::change_over(peer& to, wire::frame welcome, time_po
   to.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
   to.renewal = router::link_renewal(shared_.links.age_max, validity_of(*to.connection), now);
   attempts_.on_link_replaced(attempts, time_left, now);
-  if (was_congested) told_.on_congestion(to.id, congestion::over, now);
+  if (was_congested) listener_.on_congestion(to.id, congestion::over, now);
   return {};
 }
 
@@ -330,7 +330,7 @@ void connection_pool::drop(peer& to, const net::connection& which, const std::st
   shared_.engine.loop().dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
   attempts_.on_attempts_lost(to.id, closed.attempts, reason, now);
-  told_.on_batch_end(now);
+  listener_.on_batch_end(now);
 }
 
 // --- Who still answers ---------------------------------------------------------------------------------
@@ -388,7 +388,7 @@ const char* connection_pool::check_pulse(peer& other, time_point now) {
       ++fell_silent_;
       shared_.log->warn("node {} at {} does not answer: calls go elsewhere", other.name,
                         to_string(other.address));
-      told_.on_silence(other.id, now);
+      listener_.on_silence(other.id, now);
       return nullptr;
     case verdict::dead:
       return "it has been silent for too long";
@@ -401,7 +401,7 @@ const char* connection_pool::check_pulse(peer& other, time_point now) {
 
 // --- What is told of it --------------------------------------------------------------------------------
 
-void connection_pool::tell(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
+void connection_pool::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
   for (const auto& [id, other] : peers_) {
     if (!other.connection) continue;
     const auto* state = !other.welcomed ? "connecting" : other.health.pulse.silent() ? "silent" : "open";

@@ -80,7 +80,7 @@ class connection_pool final : public net::connection::owner {
 
   /// `told` and `attempts` outlive this.
   connection_pool(const runtime::node_context& shared, listener& told, attempt_owner& attempts)
-      : shared_(shared), told_(told), attempts_(attempts) {}
+      : shared_(shared), listener_(told), attempts_(attempts) {}
   connection_pool(const connection_pool&) = delete;
   connection_pool& operator=(const connection_pool&) = delete;
 
@@ -114,7 +114,7 @@ class connection_pool final : public net::connection::owner {
   void report_life(std::function<void(std::vector<identity>)> heard) { heard_ = std::move(heard); }
 
   void close_all(const std::string& why);
-  void tell(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
+  void collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
 
  private:
   /// Whether the other end of one link still responds.
@@ -175,7 +175,7 @@ class connection_pool final : public net::connection::owner {
   const char* check_pulse(peer& other, time_point now);
 
   const runtime::node_context& shared_;
-  listener& told_;
+  listener& listener_;
   attempt_owner& attempts_;
   std::unordered_map<node_id, peer> peers_;
   std::function<void(std::vector<identity>)> heard_;

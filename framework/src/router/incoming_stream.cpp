@@ -34,8 +34,8 @@ wire::message_ptr incoming_stream::take() {
   auto next = items_.take();
   if (!next) return nullptr;
   // What was read of one sender is no credit for the next.
-  if (std::exchange(noted_, next->from) != next->from) notes_ = streaming::receive_window(first_credit_);
-  const auto credit = notes_.read(wire::header_bytes + next->item->bytes());
+  if (std::exchange(noted_, next->from) != next->from) receive_window_ = streaming::receive_window(first_credit_);
+  const auto credit = receive_window_.read(wire::header_bytes + next->item->bytes());
   if (admit_)
     deferred_credit_ = credit;
   else
@@ -44,18 +44,18 @@ wire::message_ptr incoming_stream::take() {
 }
 
 void incoming_stream::give(std::size_t credit) {
-  if (credit > 0) port_->tell({.of = noted_, .credit = credit});
+  if (credit > 0) channel_->tell({.of = noted_, .credit = credit});
 }
 
 void incoming_stream::when_ready(std::function<void()> ready) {
-  if (!admit_) give(notes_.waits());
+  if (!admit_) give(receive_window_.waits());
   items_.when_ready(std::move(ready));
 }
 
 void incoming_stream::leave() {
   has_left_ = true;
   const attempt_id from{from_};
-  if (items_.leave() && from) port_->tell({.of = from});
+  if (items_.leave() && from) channel_->tell({.of = from});
 }
 
 }  // namespace troupe::router

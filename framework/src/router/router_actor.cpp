@@ -39,22 +39,22 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
     : runtime::pinned_actor(config, where, "router"),
       shared_(shared),
       loop_(shared.engine.loop()),
-      port_(std::move(port)),
-      complain_(shared.log, "calls"),
+      channel_(std::move(port)),
+      error_log_(shared.log, "calls"),
       core_(options, shared.self.node(), shared.zone,
             mix(shared.self.node().value ^ shared.self.epoch().value), runtime::now()),
-      links_(shared, *this, *this),
+      connections_(shared, *this, *this),
       streams_(
           {.call = [this](call_ptr what, duration wait) { resume_stream(std::move(what), wait); },
            .credit =
                [this](wire::credit what, node_id at) {
                  wire::control_frame_builder credit(what);
-                 tell(at, what.of, credit);
+                 send_control_frame(at, what.of, credit);
                },
            .send =
                [this](attempt_id to, std::vector<std::byte> frames, node_id at) {
                  if (at != shared_.self.node()) {
-                   if (auto* const link = links_.link_of(at, to))
+                   if (auto* const link = connections_.link_of(at, to))
                      (void)link->send_in_turn(to.value, std::move(frames));
                  } else if (local_requests_) {
                    for (auto& frame : wire::frames_in(frames)) (void)local_requests_->put(frame);
@@ -62,7 +62,7 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
                },
            .withdraw =
                [this](attempt_id which, node_id at) {
-                 if (auto* const link = links_.link_of(at, which)) link->drop_stream(which.value);
+                 if (auto* const link = connections_.link_of(at, which)) link->drop_stream(which.value);
                  perform(router::withdraw{which, at});
                },
            .is_served_beside =
@@ -74,22 +74,22 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
            .name_of =
                [this](attempt_id which, node_id at) {
                  return "call " + call_name(shared_.self, router::router_core::call_of(which)) + " from " +
-                        links_.label_of(at).name;
+                        connections_.label_of(at).name;
                }},
           options.rebalance_streams, mix(shared.self.epoch().value ^ shared.self.node().value)) {
-  port_->belongs_to(loop_.backend().thread_id());
-  timer_ = std::make_unique<net::timer>(loop_, [this] { ring(); });
+  channel_->belongs_to(loop_.backend().thread_id());
+  timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
 router_actor::~router_actor() = default;
 
 void router_actor::begin() {
   timer_->start();
-  port_->open(waker());
+  channel_->open(waker());
 }
 
 void router_actor::turn() {
-  port_->take(taken_);
+  channel_->take(taken_);
   const auto now = runtime::now();
   for (auto& item : taken_) {
     if (auto* call = std::get_if<call_ptr>(&item))
@@ -153,8 +153,8 @@ void router_actor::begin_call(call_ptr call, time_point now) {
 // --- What the core wants done ----------------------------------------------------------------------
 
 void router_actor::run_actions() {
-  if (settling_) return;
-  settling_ = true;
+  if (running_actions_) return;
+  running_actions_ = true;
   while (finished_ < actions_.size() || performed_ < actions_.size()) {
     // A call's history is readable only until the core is called again: finished ones go first.
     if (finished_ < actions_.size()) {
@@ -171,15 +171,15 @@ void router_actor::run_actions() {
     else if (const auto* withdrawn = std::get_if<router::withdraw>(&next))
       perform(*withdrawn);
     else if (const auto* dialled = std::get_if<router::dial>(&next))
-      links_.dial(dialled->to, core_.now());
+      connections_.dial(dialled->to, core_.now());
     else if (const auto* let_go = std::get_if<router::hang_up>(&next)) {
-      if (!streams_.is_any_from(let_go->to)) links_.hang_up(let_go->to, "not needed now");
+      if (!streams_.is_any_from(let_go->to)) connections_.hang_up(let_go->to, "not needed now");
     } else if (const auto* probed = std::get_if<router::probe>(&next))
       perform(*probed);
   }
   actions_.clear();
   performed_ = finished_ = 0;
-  settling_ = false;
+  running_actions_ = false;
 }
 
 void router_actor::perform(router::transmit what, time_point now) {
@@ -194,14 +194,14 @@ void router_actor::perform(router::transmit what, time_point now) {
       core_.unsent(what.attempt, "this node is stopping", now, actions_);
     return;
   }
-  const auto to = links_.assign(what.to, what.attempt);
+  const auto to = connections_.assign(what.to, what.attempt);
   if (!to) return core_.unsent(what.attempt, "no link", now, actions_);
   if (!to->features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
     return core_.unsent(what.attempt, "its release cannot authorize a gateway's callers; upgrade it", now,
                         actions_);
   stamp(call, what, to->features, now);
   auto& message = call.envelope().message();
-  switch (to->connection->cuts(wire::message_words(message))
+  switch (to->connection->needs_chunking(wire::message_words(message))
               ? to->connection->send_long(message, held, what.attempt.value)
               : to->connection->send(message, net::connection::when_full::refuse)) {
     case net::connection::sent::yes:
@@ -231,24 +231,24 @@ void router_actor::stamp(outgoing_call& call, const router::transmit& what, wire
 
 void router_actor::perform(router::withdraw what) {
   // A long request of which a part is still here has not arrived, and never will.
-  auto* const link = links_.link_of(what.to, what.attempt);
+  auto* const link = connections_.link_of(what.to, what.attempt);
   if (link != nullptr && link->withdraw(what.attempt.value)) return;
   wire::control_frame_builder cancel(wire::cancel{what.attempt});
-  tell(what.to, what.attempt, cancel);
+  send_control_frame(what.to, what.attempt, cancel);
 }
 
-void router_actor::tell(node_id to, attempt_id attempt, capnp::MessageBuilder& what) {
+void router_actor::send_control_frame(node_id to, attempt_id attempt, capnp::MessageBuilder& what) {
   if (to == shared_.self.node()) {
     auto frame = wire::copy_to_frame(what);
     if (local_requests_) (void)local_requests_->put(frame);
-  } else if (auto* const link = links_.link_of(to, attempt)) {
+  } else if (auto* const link = connections_.link_of(to, attempt)) {
     (void)link->send(what, net::connection::when_full::append);
   }
 }
 
 // Nobody waits for its answer: where it cannot be sent now, there will be another one.
 void router_actor::perform(router::probe what) {
-  if (const auto to = links_.find(what.to))
+  if (const auto to = connections_.find(what.to))
     (void)to->connection->send(wire::control_frame_builder(wire::load_query{core_.name_of(what.service)}),
                                net::connection::when_full::refuse);
 }
@@ -261,7 +261,7 @@ void router_actor::resume_stream(call_ptr call, duration wait) {
     call->started = runtime::now();
     call->deadline = call->started + std::min<duration>(call->traits.timeout, wire::time_allowed_max);
     try {
-      port_->intercept(*call);
+      channel_->intercept(*call);
     } catch (const std::exception& problem) {
       call->fail(call->failure(code::internal,
                                std::string("an interceptor's before_call threw: ") + problem.what()));
@@ -272,7 +272,7 @@ void router_actor::resume_stream(call_ptr call, duration wait) {
     begin_call(call, call->started);
   };
   // Not while another call ends: what the core knows of that is still being told.
-  if (wait == duration::zero() && !settling_) return begin();
+  if (wait == duration::zero() && !running_actions_) return begin();
   later_.add({now + wait, nullptr, begin});
 }
 
@@ -314,7 +314,7 @@ call_error router_actor::failure_of(outgoing_call& call, router::finish& what, t
   for (std::size_t i = 0; i < history.size(); ++i) {
     const auto& attempt = history[i];
     if (!what.winner) call.replica = attempt.node;
-    auto [name, address] = links_.label_of(attempt.node);
+    auto [name, address] = connections_.label_of(attempt.node);
     call_attempt shown;
     shown.node = std::move(name);
     shown.address = std::move(address);
@@ -332,13 +332,13 @@ void router_actor::complete_call(call_ptr call) {
   try {
     if (after_) after_(*call);
   } catch (...) {
-    complain_("an interceptor's after_call threw, of " + call->failure(code::internal, "").target);
+    error_log_("an interceptor's after_call threw, of " + call->failure(code::internal, "").target);
   }
   const auto service = call->service;
   const auto method = call->method;
   const auto names = call->names;
   const auto told = [&](const std::string& what) {
-    complain_("the continuation of a call to " + std::string(service) + "." + std::string(method) +
+    error_log_("the continuation of a call to " + std::string(service) + "." + std::string(method) +
               " threw " + what);
   };
   try {
@@ -357,7 +357,7 @@ void router_actor::serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> re
 }
 
 void router_actor::report_life(std::function<void(std::vector<identity>)> heard) {
-  post([this, heard = std::move(heard)] { links_.report_life(heard); });
+  post([this, heard = std::move(heard)] { connections_.report_life(heard); });
 }
 
 void router_actor::nodes_changed(std::vector<node_change> changes) {
@@ -367,31 +367,31 @@ void router_actor::nodes_changed(std::vector<node_change> changes) {
       if (what.view.self.node == shared_.self.node())
         on_node_change(what.view, now);
       else
-        links_.learn(what, now);
+        connections_.learn(what, now);
   });
   ++times_changed_;
 }
 
 // --- Time and the end ------------------------------------------------------------------------------
 
-void router_actor::ring() {
+void router_actor::on_timer() {
   const auto now = runtime::now();
   core_.tick(now, actions_);
   run_actions();
-  if (now >= links_.next_check()) {
-    links_.check(now);
+  if (now >= connections_.next_check()) {
+    connections_.check(now);
     run_actions();
     for (const auto node : std::exchange(silent_, {})) streams_.avoid(node);
   }
   if (now >= streams_.next_check()) streams_.check(now);
-  later_.run_due(now, complain_);
+  later_.run_due(now, error_log_);
   arm();
 }
 
 void router_actor::arm() {
   if (!timer_) return;
   timer_->ring_by(
-      std::min({core_.next_deadline(), links_.next_check(), streams_.next_check(), later_.next()}));
+      std::min({core_.next_deadline(), connections_.next_check(), streams_.next_check(), later_.next()}));
 }
 
 void router_actor::stop(std::function<void()> ended) {
@@ -399,21 +399,21 @@ void router_actor::stop(std::function<void()> ended) {
     const auto now = runtime::now();
     turn();
     // Answers of the core to what happens from here on are of no use to anybody.
-    settling_ = true;
+    running_actions_ = true;
     for (auto& call : calls_) {
       if (!call) continue;
       router::finish what{{}, {}, {code::cancelled, "this node is stopping"}};
       call->fail(failure_of(*call, what, now));
       complete_call(std::exchange(call, nullptr));
     }
-    for (auto& left : port_->close()) {
+    for (auto& left : channel_->close()) {
       auto* call = std::get_if<call_ptr>(&left);
       if (call == nullptr) continue;
       (*call)->fail(stopped_failure(**call));
       complete_call(std::move(*call));
     }
     streams_.end_all("this node is stopping");
-    links_.close_all("the node is stopping");
+    connections_.close_all("the node is stopping");
     timer_->stop();
     loop_.dispose(std::move(timer_));
     ended();

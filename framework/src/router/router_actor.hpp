@@ -128,23 +128,23 @@ class router_actor final : public runtime::pinned_actor,
   void perform(router::withdraw what);
   void perform(router::probe what);
   /// A short frame, which nobody misses where there is no link.
-  void tell(node_id to, attempt_id attempt, capnp::MessageBuilder& what);
+  void send_control_frame(node_id to, attempt_id attempt, capnp::MessageBuilder& what);
   /// A call that goes on with a stream.
   void resume_stream(call_ptr call, duration wait);
   void perform(router::finish& what, time_point now);
   void complete_call(call_ptr call);
   call_error failure_of(outgoing_call& call, router::finish& what, time_point now);
-  void ring();
+  void on_timer();
   void arm();
 
   const runtime::node_context& shared_;
   net::event_loop& loop_;
-  std::shared_ptr<channel_impl> port_;
-  runtime::rate_limited_logger complain_;
+  std::shared_ptr<channel_impl> channel_;
+  runtime::rate_limited_logger error_log_;
   router::router_core core_;
   std::unique_ptr<net::timer> timer_;
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
-  connection_pool links_;
+  connection_pool connections_;
   open_streams streams_;
   std::vector<node_id> silent_;  // since when is known, but not to their streams yet
 
@@ -154,7 +154,7 @@ class router_actor final : public runtime::pinned_actor,
   std::size_t finished_ = 0;
   std::atomic<std::uint64_t> times_changed_{0};
   std::uint64_t traces_ = 0;  // that calls have begun here
-  bool settling_ = false;
+  bool running_actions_ = false;
   /// Being read: the winner's, if it wins.
   struct reply_at_hand {
     wire::message_ptr message;

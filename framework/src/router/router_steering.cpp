@@ -19,7 +19,7 @@ error nobody_knows(const std::string& service) {
 class guarded_policy final : public balancing::policy {
  public:
   guarded_policy(std::unique_ptr<balancing::policy> own, const runtime::node_context& shared)
-      : own_(std::move(own)), complain_(shared.log, "the policy " + std::string(own_->name())) {}
+      : own_(std::move(own)), error_log_(shared.log, "the policy " + std::string(own_->name())) {}
 
   std::string_view name() const override { return own_->name(); }
   balancing::preference pick(const balancing::candidates& among, const balancing::request& what,
@@ -27,9 +27,9 @@ class guarded_policy final : public balancing::policy {
     try {
       return own_->pick(among, what, random);
     } catch (const std::exception& problem) {
-      complain_(std::string("threw an exception: ") + problem.what());
+      error_log_(std::string("threw an exception: ") + problem.what());
     } catch (...) {
-      complain_("threw something that is no exception");
+      error_log_("threw something that is no exception");
     }
     return instead_->pick(among, what, random);
   }
@@ -37,7 +37,7 @@ class guarded_policy final : public balancing::policy {
  private:
   std::unique_ptr<balancing::policy> own_;
   std::unique_ptr<balancing::policy> instead_ = balancing::make_policy(balancing::policy_kind::random);
-  runtime::rate_limited_logger complain_;
+  runtime::rate_limited_logger error_log_;
 };
 
 }  // namespace
@@ -52,7 +52,7 @@ void router_actor::inspect(std::function<void(report)> take) {
                    {"calls_failed", counted.failed}, {"retry_budget_refusals", counted.budget_refusals},
                    {"bounced", counted.bounced},     {"answers_by_others", counted.misattributed},
                    {"probes", counted.probes},       {"probes_answered", counted.probes_answered}};
-    links_.tell(now.links, now.counted);
+    connections_.collect_stats(now.links, now.counted);
     take(std::move(now));
   });
 }

@@ -157,8 +157,8 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   /// By its handler, once. Of what has happened before, `cancelled` tells afterwards.
   void tell_of_cancellation(std::unique_ptr<cancellation_listener> who) { listener_.store(who.release()); }
   /// By the server: it is past its deadline, or answers by a stream, and holds no room any more.
-  void release_slot_early() { overstayed_ = true; }
-  bool has_overstayed() const { return overstayed_; }
+  void release_slot_early() { slot_released_early_ = true; }
+  bool was_slot_released_early() const { return slot_released_early_; }
   /// An injected fault holds it back for this long. The request queue does not count that as waiting.
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
   /// Its entry in the request queue. REQUIRES: `came_from`.
@@ -260,7 +260,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   executed executed_ = executed::no;
   std::unique_ptr<admission::rejection> rejection_;
   admission::request_queue* queue_ = nullptr;
-  bool overstayed_ = false;  // the server's alone
+  bool slot_released_early_ = false;  // the server's alone
   stream stream_ = stream::none;
   std::uint32_t params_credit_ = streaming::stream_window::first;
   std::uint32_t method_number_ = 0;

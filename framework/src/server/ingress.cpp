@@ -78,7 +78,7 @@ ingress::ingress(const runtime::node_context& shared, const server_options& opti
 }
 
 void ingress::add_listener(net::owned_fd listening) {
-  doors_.push_back(std::make_unique<net::listener>(
+  listeners_.push_back(std::make_unique<net::listener>(
       loop_, std::move(listening),
       [this](net::owned_fd fd, endpoint from) { accept(std::move(fd), from); },
       [this] {
@@ -91,29 +91,29 @@ void ingress::add_listener(net::owned_fd listening) {
 
 void ingress::start(std::function<void()> wake) {
   local_requests_->open(std::move(wake));
-  for (const auto& each : doors_) each->start();
+  for (const auto& each : listeners_) each->start();
 }
 
 void ingress::stop_accepting() {
   accepting_ = false;
-  for (const auto& each : doors_) each->stop();
+  for (const auto& each : listeners_) each->stop();
 }
 
 void ingress::close(const std::string& why) {
   local_requests_->close();
   std::vector<net::connection*> open;
-  for (auto& [number, peer] : links_) open.push_back(peer.connection.get());
+  for (auto& [number, peer] : connections_) open.push_back(peer.connection.get());
   for (auto* connection : open) connection->close(why);
-  for (auto& each : std::exchange(doors_, {})) loop_.dispose(std::move(each));
+  for (auto& each : std::exchange(listeners_, {})) loop_.dispose(std::move(each));
 }
 
 void ingress::accept(net::owned_fd fd, endpoint from) {
   ++counted_.accepted;
-  const bool is_full = links_.size() >= options_.links_max;
+  const bool is_full = connections_.size() >= options_.links_max;
   if (is_full || !accepting_) ++counted_.turned_away;
-  if (!accepting_ || links_.size() >= options_.links_max + farewells_max) return;
+  if (!accepting_ || connections_.size() >= options_.links_max + farewells_max) return;
   const auto number = ++last_link_;
-  auto& peer = links_[number];
+  auto& peer = connections_[number];
   peer.connection = shared_.connector.adopt(std::move(fd), from, *this);
   peer.connection->tag = number;
   peer.who.connection = peer.connection.get();
@@ -124,7 +124,7 @@ void ingress::accept(net::owned_fd fd, endpoint from) {
   const auto pushed_out = handshakes_.add(number, from);
   peer.connection->start();
   if (!pushed_out) return;
-  const auto& oldest = links_.at(*pushed_out);
+  const auto& oldest = connections_.at(*pushed_out);
   complain_("one from " + to_string(oldest.from) +
             " had to make room: too many have not said hello (server.strangers_max)");
   oldest.connection->close("it made room for others");
@@ -143,7 +143,7 @@ error ingress::too_many() const {
 }
 
 void ingress::on_open(net::connection& which) {
-  if (links_.at(which.tag).surplus) refuse(which, too_many());
+  if (connections_.at(which.tag).surplus) refuse(which, too_many());
 }
 
 /// The peer hears why.
@@ -154,7 +154,7 @@ void ingress::refuse(net::connection& connection, const error& why) {
 
 void ingress::on_closed(net::connection& which, const std::string& why) {
   ++counted_.closed;
-  auto node = links_.extract(which.tag);
+  auto node = connections_.extract(which.tag);
   auto& peer = node.mapped();
   set_partial_bytes(peer, 0);
   if (peer.who.node == nullptr) ++counted_.never_introduced;
@@ -174,14 +174,14 @@ void ingress::on_closed(net::connection& which, const std::string& why) {
 
 /// What is not whole yet no service has let in, and nobody else bounds.
 void ingress::on_unfinished(net::connection& which, std::size_t bytes) {
-  auto& peer = links_.at(which.tag);
+  auto& peer = connections_.at(which.tag);
   const auto largest_before = {partial_.largest(),
                                peer.limits.partial ? peer.limits.partial->largest() : partial_.largest()};
   set_partial_bytes(peer, bytes);
   apply_backpressure(peer);
   // An overtaken link must wait from now on. After one more read it would be the largest again.
   for (const auto& overtaken : largest_before)
-    if (overtaken.bytes > 0) apply_backpressure(links_.at(overtaken.link));
+    if (overtaken.bytes > 0) apply_backpressure(connections_.at(overtaken.link));
   if (which.proven() == net::proof::retired_key && bytes > retired_bytes_max)
     which.close(key_is_retired);
 }
@@ -189,7 +189,7 @@ void ingress::on_unfinished(net::connection& which, std::size_t bytes) {
 void ingress::close_overdue(time_point now) {
   const auto today = static_cast<std::int64_t>(runtime::wall_seconds());
   std::vector<std::pair<net::connection*, const char*>> overdue;
-  for (auto& [number, peer] : links_) {
+  for (auto& [number, peer] : connections_) {
     // A long message in the middle of its transfer is a sign of life as well.
     if (const auto bytes = peer.connection->received_bytes(); bytes != peer.seen_bytes) {
       peer.seen_bytes = bytes;
@@ -217,18 +217,18 @@ void ingress::close_overdue(time_point now) {
 
 void ingress::look_at_requests(time_point now) {
   dispatcher_.free_overdue(local_, now);
-  for (auto& [number, peer] : links_) dispatcher_.free_overdue(peer.who, now);
+  for (auto& [number, peer] : connections_) dispatcher_.free_overdue(peer.who, now);
   dispatcher_.free_overdue(now);
 }
 
 void ingress::say_go_away(const std::string& why) {
-  for (auto& [number, peer] : links_)
+  for (auto& [number, peer] : connections_)
     if (peer.who.node != nullptr)
       peer.connection->send(wire::control_frame_builder(wire::go_away{why}), when_full::append);
 }
 
 std::size_t ingress::still_sending() const {
-  return static_cast<std::size_t>(std::count_if(links_.begin(), links_.end(), [](const auto& each) {
+  return static_cast<std::size_t>(std::count_if(connections_.begin(), connections_.end(), [](const auto& each) {
     return each.second.who.node != nullptr && each.second.connection->queued_bytes() > 0;
   }));
 }
@@ -237,7 +237,7 @@ std::size_t ingress::still_sending() const {
 
 void ingress::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
   const auto number = which.tag;
-  auto& peer = links_.at(number);
+  auto& peer = connections_.at(number);
   peer.heard = runtime::now();
   using clocks = arrival_times::clocks;
   peer.arrivals.read(frames.size(), peer.heard, runtime::wall_age(which.arrived()),
@@ -250,7 +250,7 @@ void ingress::on_frames(net::connection& which, std::vector<wire::frame>& frames
       complain_("closed the one from " + to_string(peer.from) + ": " + read.error().text);
       which.close(read.error().text);
     }
-    if (which.now() != net::connection::phase::open) return;
+    if (which.state() != net::connection::phase::open) return;
   }
   apply_backpressure(peer);
 }
@@ -344,7 +344,7 @@ void ingress::read_local(time_point now) {
 
 void ingress::take_request(std::unique_ptr<incoming_request> request, client_session& from) {
   auto* const service = find_service(services_, request->method().service);
-  dispatcher_.take(std::move(request), from, service);
+  dispatcher_.on_request(std::move(request), from, service);
 }
 
 // One short frame for one short frame, so asking makes nobody's work multiply. An answer that the link has no
@@ -388,20 +388,20 @@ result<void> ingress::read_sync(link_number number, inbound& peer, const wire::m
 }
 
 void ingress::answer_sync(link_number number, const std::vector<std::byte>& answer, const std::string& why) {
-  const auto found = links_.find(number);
-  if (found == links_.end()) return;
+  const auto found = connections_.find(number);
+  if (found == connections_.end()) return;
   found->second.sync = inbound::sync::idle;
   auto& connection = *found->second.connection;  // outlives its record
   if (!answer.empty()) connection.send(wire::sync_frame(answer), when_full::append);
-  if (why.empty() || connection.now() != net::connection::phase::open) return;
+  if (why.empty() || connection.state() != net::connection::phase::open) return;
   ++counted_.bad_frames;
   connection.close(why);
 }
 
 // --- What is told of it --------------------------------------------------------------------------------
 
-void ingress::tell(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
-  for (const auto& [number, peer] : links_)
+void ingress::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
+  for (const auto& [number, peer] : connections_)
     links.push_back(runtime::report_of(*peer.connection, peer.who.node ? peer.who.node->name : "",
                                      to_string(peer.from), peer.who.node ? "open" : "not introduced"));
   counted.insert(counted.end(), {{"links_accepted", counted_.accepted},

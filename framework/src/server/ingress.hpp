@@ -79,7 +79,7 @@ class ingress final : public net::connection::owner {
   /// Who asks for what, and which requests are past their deadline. As often.
   void look_at_requests(time_point now);
 
-  void tell(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
+  void collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
 
  private:
   /// A link's part in the limits of its peer.
@@ -157,10 +157,10 @@ class ingress final : public net::connection::owner {
   request_dispatcher& dispatcher_;
   collaborators others_;
   net::event_loop& loop_;
-  std::vector<std::unique_ptr<net::listener>> doors_;
+  std::vector<std::unique_ptr<net::listener>> listeners_;
   bool accepting_ = true;
 
-  std::unordered_map<link_number, inbound> links_;
+  std::unordered_map<link_number, inbound> connections_;
   pending_handshakes handshakes_;  // of them
   peer_table peers_;
   link_number last_link_ = 0;

@@ -20,10 +20,10 @@ result<std::shared_ptr<peer_budget>> ingress::add_peer(inbound& peer, node_id no
 }
 
 void ingress::on_output_held(net::connection& which, std::size_t bytes) {
-  links_.at(which.tag).limits.unsent.set(bytes);
+  connections_.at(which.tag).limits.unsent.set(bytes);
 }
 
-void ingress::on_congestion(net::connection& which, congestion) { apply_backpressure(links_.at(which.tag)); }
+void ingress::on_congestion(net::connection& which, congestion) { apply_backpressure(connections_.at(which.tag)); }
 
 void ingress::set_partial_bytes(inbound& peer, std::size_t bytes) {
   const auto before = std::exchange(peer.unfinished, bytes);
@@ -44,12 +44,12 @@ void ingress::close_blocking_link() {
   const auto blocking_link = [this]() -> link_progress {
     const auto largest = partial_.largest();
     if (partial_.bytes() - largest.bytes <= options_.request_bytes_max) return {};
-    return {largest.link, links_.at(largest.link).connection->received_bytes()};
+    return {largest.link, connections_.at(largest.link).connection->received_bytes()};
   };
   if (const auto current = blocking_link();
       current.link != 0 && current.link == blocking_.link &&
       current.received_bytes - blocking_.received_bytes < progress_min) {
-    const auto& peer = links_.at(current.link);
+    const auto& peer = connections_.at(current.link);
     complain_("closed the link from " + to_string(peer.from) +
               ": it sent a large message at less than 4 MiB/s while other links waited for its memory; raise "
               "server.request_bytes_max to receive more messages at once");
@@ -63,8 +63,8 @@ void ingress::apply_backpressure(inbound& peer) {
       (!peer.who.node->budget->may_read() || waits_for_other_link(peer))) {
     peer.limits.waits_for_budget = true;
     dispatcher_.when_readable(peer.who.node->budget, [this, number = peer.connection->tag] {
-      const auto found = links_.find(number);
-      if (found == links_.end()) return;
+      const auto found = connections_.find(number);
+      if (found == connections_.end()) return;
       found->second.limits.waits_for_budget = false;
       if (waits_for_other_link(found->second)) return apply_backpressure(found->second);
       // It reads at least once, even if the budget is full again: otherwise pings and cancels could starve.
@@ -78,7 +78,7 @@ void ingress::keep_waiting_links_alive(time_point now) {
   if (now < next_keep_alive_) return;
   next_keep_alive_ = now + 200ms;
   wire::control_frame_builder pong(wire::pong{});
-  for (auto& [number, peer] : links_) {
+  for (auto& [number, peer] : connections_) {
     if (!peer.limits.waits_for_budget || peer.connection->queued_bytes() > 0) continue;
     peer.limits.sent_bytes += wire::frame_bytes(pong);  // it does not show that the peer reads
     peer.connection->send(pong, net::connection::when_full::append);

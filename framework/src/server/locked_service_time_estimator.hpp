@@ -21,46 +21,46 @@ class locked_service_time_estimator {
  public:
   /// `workers`: actors that feed it, each one turn at a time.
   explicit locked_service_time_estimator(std::uint32_t workers = 1, placement runs_on = placement::pool)
-      : is_shared_(runs_on != placement::event_loop), meter_(workers) {}
+      : is_shared_(runs_on != placement::event_loop), estimator_(workers) {}
 
   /// A request that waited for `wait` gets its first turn.
   void began(duration wait, time_point now) {
     const auto held = hold();
-    meter_.began(wait, now);
+    estimator_.began(wait, now);
   }
   /// Its turn is over after `worked`, and it awaits something.
   void suspended(duration worked, time_point now) {
     const auto held = hold();
-    meter_.suspended(worked, now);
+    estimator_.suspended(worked, now);
   }
   /// One of those that did has a turn again.
   void resumed(time_point now) {
     const auto held = hold();
-    meter_.resumed(now);
+    estimator_.resumed(now);
   }
   /// One is done, and its last turn has taken `worked`.
   void ended(duration worked, time_point now) {
     const auto held = hold();
-    meter_.ended(worked, now);
+    estimator_.ended(worked, now);
   }
   /// It answers by a stream from here on.
   void opened(time_point now) {
     const auto held = hold();
-    meter_.opened(now);
+    estimator_.opened(now);
   }
   /// It is given up, as its service has died.
   void abandoned(time_point now) {
     const auto held = hold();
-    meter_.abandoned(now);
+    estimator_.abandoned(now);
   }
 
   admission::service_time_estimator::begun under_way() const {
     const auto held = hold();
-    return meter_.under_way();
+    return estimator_.under_way();
   }
   admission::service_time_estimator::reading read(time_point now) const {
     const auto held = hold();
-    return meter_.read(now);
+    return estimator_.read(now);
   }
 
  private:
@@ -70,7 +70,7 @@ class locked_service_time_estimator {
 
   bool is_shared_;
   mutable runtime::adaptive_mutex lock_;
-  admission::service_time_estimator meter_;
+  admission::service_time_estimator estimator_;
 };
 
 }  // namespace troupe::server

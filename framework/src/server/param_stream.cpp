@@ -10,17 +10,17 @@
 namespace troupe::server {
 
 param_stream::param_stream(incoming_request& of)
-    : of_(&of), budget_(of.budget()), notes_(of.params_credit()) {}
+    : of_(&of), budget_(of.budget()), receive_window_(of.params_credit()) {}
 
 wire::message_ptr param_stream::take() {
   auto next = items_.take();
   if (!next) return nullptr;
-  give(notes_.read(wire::header_bytes + next->message->bytes()));
+  give(receive_window_.read(wire::header_bytes + next->message->bytes()));
   return std::move(next->message);
 }
 
 void param_stream::when_ready(std::function<void()> ready) {
-  give(notes_.waits());
+  give(receive_window_.waits());
   items_.when_ready(std::move(ready));
 }
 

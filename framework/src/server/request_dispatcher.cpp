@@ -80,7 +80,7 @@ void request_dispatcher::open(std::function<void()> wake, std::function<void()> 
 
 // --- On its way in -------------------------------------------------------------------------------------
 
-void request_dispatcher::take(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of) {
+void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of) {
   request->came_from(from.node);
   request->notes.from = &from;
   request->notes.service = of;
@@ -204,15 +204,15 @@ void request_dispatcher::record_completion(incoming_request& request) {
   auto* const service = request.notes.service;
   if (service == nullptr) return request.reply().set_load(admission_.empty_report());
   const auto how = count(request, *service);
-  if (request.was_completed() && !witnesses_.empty()) show_to(witnesses_, request, how);
+  if (request.was_completed() && !observers_.empty()) show_to(observers_, request, how);
   if (const auto* const rejected = request.rejection()) service->core.count_rejection(*rejected);
   // Before it leaves: what is reported includes the request that is answered.
   auto* const from = request.notes.from;
   auto* const yours = from != nullptr ? &from->in_flight_of(service) : nullptr;
   if (yours != nullptr) write_load(request, *service, *yours);
   if (!request.was_admitted()) return;
-  leave(request, *service);
-  if (yours != nullptr && !request.has_overstayed()) --*yours;
+  release_slot(request, *service);
+  if (yours != nullptr && !request.was_slot_released_early()) --*yours;
 }
 
 void request_dispatcher::write_load(incoming_request& request, hosted_service& service, std::uint32_t yours) const {
@@ -224,9 +224,9 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
   request.reply().set_load(load);
 }
 
-void request_dispatcher::leave(const incoming_request& request, hosted_service& service) {
+void request_dispatcher::release_slot(const incoming_request& request, hosted_service& service) {
   if (request.notes.at != nullptr) --request.notes.at->in_flight;
-  admission_.release(service.core, request.bytes(), request.ending(), request.has_overstayed());
+  admission_.release(service.core, request.bytes(), request.ending(), request.was_slot_released_early());
 }
 
 void request_dispatcher::free_overdue(const client_session& of, time_point now) const {
@@ -241,7 +241,7 @@ void request_dispatcher::free_if_overdue(incoming_request& request, time_point n
   constexpr duration grace = 1s;  // whoever looks at ctx.cancelled() now and then has come back by then
   auto& notes = request.notes;
   if (notes.deferred) return;
-  if (!request.was_admitted() || request.has_overstayed() || now < request.deadline() + grace) return;
+  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace) return;
   if (!notes.service->core.mark_overdue()) return;
   request.release_slot_early();
   if (notes.from != nullptr) --notes.from->in_flight_of(notes.service);
@@ -256,7 +256,7 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request, const c
   auto& envelope = request->reply().message();
   const auto words = wire::message_words(envelope);
   const bool is_too_long = words > shared_.links.frames.words_max;
-  const bool is_chunked = to.connection != nullptr && to.connection->cuts(words);
+  const bool is_chunked = to.connection != nullptr && to.connection->needs_chunking(words);
   if (is_too_long || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
     const auto why =
         is_too_long ? too_long("the results take", words) : too_many_unread_responses(*request->budget());

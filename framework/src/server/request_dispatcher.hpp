@@ -55,7 +55,7 @@ class request_dispatcher {
   void close() { outbox_->close(); }
 
   /// A request was read. `of` is null where its service is not here.
-  void take(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of);
+  void on_request(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of);
   /// A caller's link is gone: its requests are executed or not, and answered to nobody.
   void forget(client_session& gone) {
     unread_ += gone.streams.size();
@@ -85,11 +85,11 @@ class request_dispatcher {
   rpc::load_report load_of(hosted_service& service, client_session& asking, time_point now) const;
 
   /// Every request that is executed from now on, for as long as `to` lives.
-  void show_requests(std::weak_ptr<request_observer> to) { witnesses_.push_back(std::move(to)); }
+  void show_requests(std::weak_ptr<request_observer> to) { observers_.push_back(std::move(to)); }
   /// From now on it keeps what follows traces.
-  void remember() { show_requests(served_ = std::make_shared<request_log>()); }
+  void remember() { show_requests(request_log_ = std::make_shared<request_log>()); }
   /// Null: it keeps nothing.
-  const request_log* remembered() const { return served_.get(); }
+  const request_log* remembered() const { return request_log_.get(); }
 
   void drain(time_point limit) { admission_.drain(limit); }
   bool drained(time_point now) const {
@@ -108,7 +108,7 @@ class request_dispatcher {
   /// What is learnt of its end, and what its reply says of the load.
   void record_completion(incoming_request& request);
   void write_load(incoming_request& request, hosted_service& service, std::uint32_t yours) const;
-  void leave(const incoming_request& request, hosted_service& service);
+  void release_slot(const incoming_request& request, hosted_service& service);
   void free_if_overdue(incoming_request& request, time_point now) const;
   void send(std::unique_ptr<incoming_request> request, const client_session& to) const;
   void send(capnp::MessageBuilder& reply, const client_session& to) const;
@@ -147,8 +147,8 @@ class request_dispatcher {
   backpressure_queue backpressure_;
   request_list orphans_;
   std::shared_ptr<outbox> outbox_;
-  std::shared_ptr<request_log> served_;
-  std::vector<std::weak_ptr<request_observer>> witnesses_;
+  std::shared_ptr<request_log> request_log_;
+  std::vector<std::weak_ptr<request_observer>> observers_;
   std::vector<std::unique_ptr<incoming_request>> returned_;
   std::vector<stream_part> said_;
   std::size_t streams_ = 0;  // whose handlers have not ended

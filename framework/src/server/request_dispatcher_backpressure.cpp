@@ -29,7 +29,7 @@ bool request_dispatcher::charge_or_reject(incoming_request& request) {
 
 void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
   auto& notes = request->notes;
-  if (request->has_overstayed()) {
+  if (request->was_slot_released_early()) {
     request->expire();
     return answer(std::move(request));
   }

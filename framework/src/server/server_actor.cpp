@@ -18,7 +18,7 @@ server_actor::server_actor(caf::actor_config& config, caf::execution_unit* where
                const server_options& options, net::owned_fd listening, collaborators others)
     : runtime::pinned_actor(config, where, "server"),
       loop_(shared.engine.loop()),
-      timer_(std::make_unique<net::timer>(loop_, [this] { ring(); })),
+      timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
       supervisor_(*this, shared),
       dispatcher_(shared, options,
             {.local_answer = std::move(others.local_answer),
@@ -68,7 +68,7 @@ void server_actor::set_fault(std::string service, admission::injected_fault faul
 
 // --- Time ----------------------------------------------------------------------------------------------
 
-void server_actor::ring() {
+void server_actor::on_timer() {
   const auto now = runtime::now();
   supervisor_.restart_due(now);
   dispatcher_.deliver_due(now);
@@ -167,8 +167,8 @@ void server_actor::recall(std::uint64_t since, std::size_t most,
 void server_actor::inspect(std::function<void(report)> take) {
   post([this, take = std::move(take)] {
     report now;
-    supervisor_.tell(now.services, runtime::now());
-    ingress_.tell(now.links, now.counted);
+    supervisor_.collect_stats(now.services, runtime::now());
+    ingress_.collect_stats(now.links, now.counted);
     take(std::move(now));
   });
 }

@@ -89,7 +89,7 @@ class server_actor final : public runtime::pinned_actor {
  private:
   enum class deadline { check_links, end_drain, count };
 
-  void ring();
+  void on_timer();
   void arm();
   void note_drained();
   void finish_stopping();

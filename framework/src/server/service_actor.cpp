@@ -42,7 +42,7 @@ void service_actor::turn() {
   queue_->set_active(true);
   queue_->items().take(taken_);
   auto now = runtime::now();
-  for (auto& what : taken_) now = go_on(what, now);
+  for (auto& what : taken_) now = resume_item(what, now);
   const auto until = now + turn_lasts;
   for (auto& item : taken_)
     if (auto* const queued = std::get_if<queued_request>(&item))
@@ -71,7 +71,7 @@ void service_actor::finish_step() {
   queue_->count_step();
 }
 
-time_point service_actor::go_on(runtime::run_queue::item& what, time_point now) {
+time_point service_actor::resume_item(runtime::run_queue::item& what, time_point now) {
   if (std::holds_alternative<queued_request>(what)) return now;
   shared_state_.times.resumed(now);
   try {

@@ -42,7 +42,7 @@ class service_actor final : public runtime::pinned_actor {
   request_ptr take_waiting(std::uint32_t id);
   // Each gives the time after it.
   /// What has been begun, where it is that.
-  time_point go_on(runtime::run_queue::item& what, time_point now);
+  time_point resume_item(runtime::run_queue::item& what, time_point now);
   time_point start_next(time_point now);
 
   request_handler_factory make_;

@@ -194,7 +194,7 @@ bool supervisor::all_ended() const {
   });
 }
 
-void supervisor::tell(std::vector<service_report>& services, time_point now) const {
+void supervisor::collect_stats(std::vector<service_report>& services, time_point now) const {
   for (const auto& [name, service] : services_) services.push_back(report_of(*service, now));
 }
 

@@ -51,7 +51,7 @@ class supervisor {
   /// REQUIRES: all have ended, and their requests have come back.
   void forget_all() { services_.clear(); }
 
-  void tell(std::vector<service_report>& services, time_point now) const;
+  void collect_stats(std::vector<service_report>& services, time_point now) const;
 
  private:
   void launch(hosted_service& service, service_instance& one);

@@ -19,7 +19,7 @@ TEST_CASE("each thing that speaks against a node is told to the statistics, and 
   parts.connected(1);
   node_state& node = *parts.links.find(node_number(1));
   const auto is = [&](health_flag asked) {
-    update_standings(node, parts.services);
+    update_replica_health(node, parts.services);
     return parts.echo_state().replicas.is(node.replicas[0].index, asked);
   };
   for (const health_flag each : {health_flag::unreachable, health_flag::draining, health_flag::silent,

@@ -262,10 +262,10 @@ TEST_CASE("the aperture of one service is read, written and changed while runnin
 TEST_CASE("as long as nobody has more replicas than the aperture there is nothing to move") {
   parts_fixture parts(narrow(5));
   parts.connected(5);
-  parts.links.windows().open(parts.echo, parts.out);
-  parts.links.windows().move_soon(parts.now);
-  CHECK(parts.links.windows().next_deadline() == never);
-  CHECK_FALSE(parts.links.windows().reach_beyond(parts.echo, 0, parts.now, parts.out));
+  parts.links.subsets().open(parts.echo, parts.out);
+  parts.links.subsets().move_soon(parts.now);
+  CHECK(parts.links.subsets().next_deadline() == never);
+  CHECK_FALSE(parts.links.subsets().reach_beyond(parts.echo, 0, parts.now, parts.out));
 }
 
 TEST_CASE("windows move 100 ms after a change, or with the next tick when they must") {
@@ -273,7 +273,7 @@ TEST_CASE("windows move 100 ms after a change, or with the next tick when they m
   for (int i = 1; i <= 60; ++i)
     parts.links.node_changed(view_of(1000 + i, "test.Front"), parts.now, parts.out);
   for (int i = 1; i <= 10; ++i) parts.links.node_changed(view_of(i), parts.now, parts.out);
-  subsetting& windows = parts.links.windows();
+  subsetting& windows = parts.links.subsets();
   windows.open(parts.echo, parts.out);
   CHECK(all_of<dial>(parts.out).size() == 2);
   windows.move_soon(parts.now);
@@ -292,7 +292,7 @@ TEST_CASE("whoever is reached out to is needed for a minute") {
   parts_fixture parts;
   parts.links.node_changed(view_of(1), parts.now, parts.out);
   node_state& node = *parts.links.find(node_number(1));
-  parts.links.windows().reach_out(node, parts.now, parts.out);
+  parts.links.subsets().reach_out(node, parts.now, parts.out);
   CHECK(all_of<dial>(parts.out).size() == 1);
   parts.links.link_up(node_number(1), parts.now);
   CHECK(parts.links.next_deadline() == parts.now + 1min);

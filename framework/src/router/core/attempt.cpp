@@ -19,7 +19,7 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call, ba
   wanted.key = call.spec.affinity;
   wanted.only = call.spec.only;
   wanted.tried = {before.data(), count};
-  if (!call.is_pinned()) wanted.among = service.releases.only_with(call.method_key());
+  if (!call.is_pinned()) wanted.among = service.availability.only_with(call.method_key());
   wanted.tried_again = tried;
   return service.replicas.pick(*service.policy, wanted, random, now);
 }

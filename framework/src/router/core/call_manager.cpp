@@ -15,25 +15,25 @@ namespace {
 // A new router's links come up one by one, and the first one would get all calls that were made meanwhile. So
 // only the very first call is sent at once. The next ones wait for the other links, for at most a tenth of
 // their timeout. Returns until when the call waits, or `now`.
-time_point wait_for_links_until(const call_state& call, const service_state& service, const peer_manager& links,
+time_point wait_for_links_until(const call_state& call, const service_state& service, const peer_manager& peers,
                                 duration patience, time_point now) {
-  if (!links.is_dialing() || service.first_attempt == never) return now;
+  if (!peers.is_dialing() || service.first_attempt == never) return now;
   if (call.spec.affinity || call.spec.only || !call.records.empty()) return now;
   const time_point until =
       std::min(service.first_attempt + patience, call.began + (call.spec.deadline - call.began) / 10);
   if (until <= now) return now;
-  for (const auto& [id, node] : links.nodes())
+  for (const auto& [id, node] : peers.nodes())
     if (node.is_dialled_first() && node.serves(call.spec.service)) return until;
   return now;
 }
 
 }  // namespace
 
-call_manager::call_manager(const options& settings, service_table& services, peer_manager& links,
+call_manager::call_manager(const options& settings, service_table& services, peer_manager& peers,
                      random_source& random, time_point now)
     : settings_(settings),
       services_(services),
-      links_(links),
+      peers_(peers),
       random_(random),
       slab_(settings.calls_max),
       wheel_(now) {}
@@ -62,9 +62,9 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
   ++service.calls;
   ++service.parked;  // as every call is until its first attempt
   if (spec.only) {
-    if (node_state* node = links_.find(spec.only)) links_.windows().reach_out(*node, now, out);
+    if (node_state* node = peers_.find(spec.only)) peers_.subsets().reach_out(*node, now, out);
   } else if (service.used == service_state::use::not_yet) {
-    links_.windows().open(spec.service, out);
+    peers_.subsets().open(spec.service, out);
   }
   if (!call->is_pinned() &&
       service.throttle_for(spec).refuses(spec.traits.criticality_or_normal(), spec.level, now)) {
@@ -88,7 +88,7 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
     return arm(call);
   }
   const time_point until =
-      wait_for_links_until(call, service_of(call), links_, settings_.affinity_patience, now);
+      wait_for_links_until(call, service_of(call), peers_, settings_.affinity_patience, now);
   if (until > now) {
     set_phase(call, phase::parked);
     call.wake = until;
@@ -105,7 +105,7 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
 
 void call_manager::seek_owner(call_state& call, time_point now, actions& out) {
   const duration patience = settings_.affinity_patience;
-  const auto route = route_to_owner(call, service_of(call), links_, patience, random_, now, out);
+  const auto route = route_to_owner(call, service_of(call), peers_, patience, random_, now, out);
   if (route.replica) return launch(call, *route.replica, now, out);
   park(call, now, out);
   if (route.waits_for_connection && call.phase == phase::parked) {
@@ -120,11 +120,11 @@ bool call_manager::waits_for_affinity_peer(const call_state& call, time_point no
   if (!call.spec.affinity || call.spec.only || !call.records.empty()) return false;
   if (now >= call.began + settings_.affinity_patience) return false;
   service_state& service = service_of(call);
-  if (!links_.is_dialing() && !service.windowed) return false;
+  if (!peers_.is_dialing() && !service.windowed) return false;
   const auto home = service.replicas.home_of(*call.spec.affinity);
   if (!home) return false;
-  node_state& owner = *links_.find(service.replicas.node_of(*home));
-  if (service.windowed) links_.windows().reach_out(owner, now, out);
+  node_state& owner = *peers_.find(service.replicas.node_of(*home));
+  if (service.windowed) peers_.subsets().reach_out(owner, now, out);
   return owner.is_dialled_first();
 }
 
@@ -169,7 +169,7 @@ void call_manager::send_probes(service_ref service, time_point now, actions& out
 }
 
 void call_manager::load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now) {
-  const auto* replica = links_.find_replica(by, service);
+  const auto* replica = peers_.find_replica(by, service);
   if (replica == nullptr) return;
   ++counted_.probes_answered;
   balancing::replica_set& replicas = services_[service].replicas;
@@ -191,7 +191,7 @@ void call_manager::look_at_stalled(call_state& call, time_point now, actions& ou
 
 void call_manager::back_up(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
-  const auto planned = plan_backup(settings_, call, service_of(call), links_.nodes(), random_, now);
+  const auto planned = plan_backup(settings_, call, service_of(call), peers_.nodes(), random_, now);
   if (planned.budget_exhausted) ++counted_.budget_refusals;
   if (!planned.replica) return arm(call);
   ++counted_.backups;
@@ -209,10 +209,10 @@ void call_manager::hedge(call_state& call, time_point now, actions& out) {
 void call_manager::back_up_attempts_on(node_id node, time_point now, actions& out) {
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
     call_state& call = slab_.at(slot);
-    if (!needs_backup(call, node, links_.nodes())) continue;
+    if (!needs_backup(call, node, peers_.nodes())) continue;
     if (call.has_owner) {
       // Nobody else would execute it while its owner is only silent.
-      if (links_.find(node)->status != node_status::gone) continue;
+      if (peers_.find(node)->status != node_status::gone) continue;
       const auto last = call.attempt(call.states.size() - 1);
       out.push_back(withdraw{last, node});
       answered(last, {retry::attempt_outcome::lost, code::unavailable, "its node is gone"}, now, out);
@@ -229,18 +229,18 @@ void call_manager::park(call_state& call, time_point now, actions& out) {
   bool offered = false;
   bool full = false;
   bool may_come = false;
-  for (const auto& [id, node] : links_.nodes()) {
+  for (const auto& [id, node] : peers_.nodes()) {
     if (call.spec.only && id != call.spec.only) continue;
     const auto* const replica = node.find(call.spec.service);
     if (replica == nullptr) continue;
-    if (!call.is_pinned() && service_of(call).releases.passes_over(replica->index, call.method_key()))
+    if (!call.is_pinned() && service_of(call).availability.passes_over(replica->index, call.method_key()))
       continue;
     offered = true;
     full |= node.link == link_state::up && node.congested;
     may_come |= node.link == link_state::dialing;
   }
   if (!full && !may_come && !call.spec.only)
-    may_come = links_.windows().reach_beyond(call.spec.service, call.method_key(), now, out);
+    may_come = peers_.subsets().reach_beyond(call.spec.service, call.method_key(), now, out);
   if (full && !may_come && call.waiting_bytes == 0) {
     if (waiting_bytes_ + call.spec.bytes > settings_.waiting_bytes_max)
       return finish_call(call, {}, all_congested(view_of(call, now)), now, out);
@@ -263,7 +263,7 @@ bool call_manager::is_awaited(node_id node) const {
 }
 
 void call_manager::restart_parked(node_id id, time_point now, actions& out) {
-  const node_state* node = links_.find(id);
+  const node_state* node = peers_.find(id);
   if (node == nullptr || !node->takes_calls()) return;
   const bool any_parked =
       std::any_of(node->replicas.begin(), node->replicas.end(),
@@ -297,7 +297,7 @@ void call_manager::wake(call_state& call, time_point now, actions& out) {
   switch (call.phase) {
     case phase::parked: {
       const bool expected =
-          call.spec.only ? links_.find(call.spec.only) != nullptr : service_of(call).offered_by > 0;
+          call.spec.only ? peers_.find(call.spec.only) != nullptr : service_of(call).offered_by > 0;
       if (!expected) return finish_call(call, {}, nobody_offers(view_of(call, now)), now, out);
       return start(call, now, out);
     }
@@ -363,7 +363,7 @@ void call_manager::finish_call(call_state& call, attempt_id winner, error failur
   auto why = worth_remembering(call, winner, failure.code, service, now);
   if (!why && recent_.is_tapped(service.name, call.spec.method_name, now - call.began, now))
     why = recent_call::reason::tapped;
-  if (why) remember(recent_, *why, call, winner, failure, service, links_.nodes(), now);
+  if (why) remember(recent_, *why, call, winner, failure, service, peers_.nodes(), now);
   service.totals.count(call, winner ? call.records[call_state::index_of(winner)].code : failure.code, now);
   slab_.release(call);
   auto& done = std::get<finish>(out.emplace_back(std::in_place_type<finish>));

@@ -41,8 +41,8 @@ namespace troupe::router {
 
 class call_manager {
  public:
-  /// `settings`, `services`, `links` and `random` must outlive it.
-  call_manager(const options& settings, service_table& services, peer_manager& links, random_source& random,
+  /// `settings`, `services`, `peers` and `random` must outlive it.
+  call_manager(const options& settings, service_table& services, peer_manager& peers, random_source& random,
             time_point now);
   call_manager(const call_manager&) = delete;
   call_manager& operator=(const call_manager&) = delete;
@@ -151,12 +151,12 @@ class call_manager {
 
   service_state& service_of(const call_state& call) { return services_[call.spec.service]; }
   failure_view view_of(const call_state& call, time_point now) const {
-    return {call, services_, links_.nodes(), now};
+    return {call, services_, peers_.nodes(), now};
   }
 
   const options& settings_;
   service_table& services_;
-  peer_manager& links_;
+  peer_manager& peers_;
   random_source& random_;
   call_slab slab_;
   timer_wheel wheel_;              // by slot

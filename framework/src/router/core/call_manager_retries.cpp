@@ -64,7 +64,7 @@ void call_manager::answered(attempt_id attempt, const answer& said, time_point n
   service_state& service = service_of(*call);
   if (is_replica_there(state, service) &&
       service.replicas.is(state.picked.replica, balancing::health_flag::silent))
-    links_.heard_from(record.node);
+    peers_.heard_from(record.node);
   note_overload(*call, index, counted, service, now);
   end_attempt(*call, index, outcome_of(counted), counted.load, service, now);
   if (record.fate == retry::attempt_outcome::answered) {
@@ -178,9 +178,9 @@ void call_manager::seek_method(call_state& call, std::size_t attempt, time_point
   if (now >= call.spec.deadline) return expire(call, now, out);
   call.exempt_from_attempt_limit(attempt);
   const bool may_find = !call.is_pinned() && call.excused < call_state::uncounted_recorded_max &&
-                        !service_of(call).releases.all_lack(call.method_key());
+                        !service_of(call).availability.all_lack(call.method_key());
   if (may_find && try_fresh(call, now, out) == launched::yes) return;
-  if (may_find && links_.is_dialing()) {
+  if (may_find && peers_.is_dialing()) {
     set_phase(call, phase::parked);
     call.wake = now + settings_.affinity_patience;
     return arm(call);

@@ -48,7 +48,7 @@ std::string known_replicas(const failure_view& view) {
   std::string text = many(all, "replica") + (all == 1 ? " is" : " are") + " known, " +
                      std::to_string(connected) + " connected";
   if (suspected > 0) text += ", " + std::to_string(suspected) + " silent or suspected";
-  if (const auto able = view.service().releases.only_with(view.call.method_key());
+  if (const auto able = view.service().availability.only_with(view.call.method_key());
       !able.empty() && !view.call.spec.only)
     text += ", " + std::to_string(able.size()) + " with this method";
   if (!broken.empty()) text += " (" + broken + ")";

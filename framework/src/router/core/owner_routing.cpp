@@ -44,7 +44,7 @@ owner_route route_to_owner(const call_state& call, service_state& service, peer_
   // A draining owner may have released the key and be about to disconnect. Use it only after a redirect.
   if (owner != nullptr && owner->status == node_status::draining && call.excused == 0) owner = nullptr;
   if (owner != nullptr && owner->find(call.spec.service) != nullptr && !owner->silent) {
-    if (service.windowed) peers.windows().reach_out(*owner, now, out);
+    if (service.windowed) peers.subsets().reach_out(*owner, now, out);
     if (owner->congested || (owner->is_dialled_first() && now < call.began + patience))
       return {.replica = std::nullopt, .waits_for_connection = true};
     picked = service.replicas.pick(*service.policy, {.group = call.group(), .only = owner->self.node}, random,

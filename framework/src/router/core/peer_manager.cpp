@@ -11,8 +11,8 @@ peer_manager::peer_manager(const options& settings, node_id self, std::string zo
     : self_(self),
       zone_(std::move(zone)),
       services_(services),
-      links_(settings, nodes_, services, random),
-      windows_(self, nodes_, services, links_, random) {}
+      dialler_(settings, nodes_, services, random),
+      subsets_(self, nodes_, services, dialler_, random) {}
 
 // --- Membership ---------------------------------------------------------------------------------------
 
@@ -27,7 +27,7 @@ peer_manager::news peer_manager::node_changed(const node_view& view, time_point 
       node->probes = probes::ignored;  // it says its load with each reply, and is a function call away
     }
     node->self = view.self;
-    windows_.move_soon(now);
+    subsets_.move_soon(now);
   }
   if (view.self.epoch < node->self.epoch) return news::none;
   if (view.self.epoch > node->self.epoch) {
@@ -39,18 +39,18 @@ peer_manager::news peer_manager::node_changed(const node_view& view, time_point 
     for (const node_state::replica& replica : node->replicas)
       services_[replica.service].note_lost(node->name, now);
     remove_replicas(*node);
-    windows_.move_soon(now);
+    subsets_.move_soon(now);
     return news::gone;
   }
   update_replicas(*node, view, now, out);
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
   return news::present;
 }
 
 void peer_manager::forget(node_id id) {
   node_state* gone = nodes_.find(id);
   if (gone == nullptr || (gone->link == link_state::up && id != self_)) return;
-  links_.retire(*gone);
+  dialler_.retire(*gone);
   nodes_.erase(id);
 }
 
@@ -79,7 +79,7 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
     } else {
       add_replica(node, service, std::move(facts), now, out);
     }
-    services_[service].releases.note(node.find(service)->index, offered.methods);
+    services_[service].availability.note(node.find(service)->index, offered.methods);
   }
 }
 
@@ -90,9 +90,9 @@ void peer_manager::remove_unoffered(node_state& node, const node_view& view, tim
                                      [&](const auto& each) { return each.name == service.name; });
     if (offered) return false;
     service.replicas.remove(replica.index);
-    service.releases.remove(replica.index);
+    service.availability.remove(replica.index);
     --service.offered_by;
-    windows_.move_soon(now);
+    subsets_.move_soon(now);
     return true;
   });
 }
@@ -107,17 +107,17 @@ void peer_manager::add_replica(node_state& node, service_ref ref, balancing::rep
   node.replicas.push_back(added);
   if (service.used == service_state::use::not_yet) return;
   if (all_are_in) {
-    links_.want(node, out);
+    dialler_.want(node, out);
   } else if (!service.windowed) {
-    windows_.move(ref, out);
+    subsets_.move(ref, out);
   }
-  windows_.move_soon(now);
+  subsets_.move_soon(now);
 }
 
 void peer_manager::remove_replicas(node_state& node) {
   for (const node_state::replica& replica : node.replicas) {
     services_[replica.service].replicas.remove(replica.index);
-    services_[replica.service].releases.remove(replica.index);
+    services_[replica.service].availability.remove(replica.index);
     --services_[replica.service].offered_by;
   }
   node.replicas.clear();
@@ -133,10 +133,10 @@ const node_state::replica* peer_manager::find_replica(node_id id, service_ref se
 bool peer_manager::link_up(node_id id, time_point now, probes what) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || node->link == link_state::up) return false;
-  links_.opened(*node, now);
+  dialler_.opened(*node, now);
   node->congested = node->silent = false;
   node->probes = what;
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
   return true;
 }
 
@@ -145,9 +145,9 @@ bool peer_manager::link_down(node_id id, std::string_view why, time_point now) {
   if (node == nullptr || id == self_) return false;
   if (node->link == link_state::idle || node->link == link_state::broken) return false;
   const bool was_up = node->link == link_state::up;
-  links_.broke(*node, why, now);
+  dialler_.broke(*node, why, now);
   node->congested = node->silent = false;
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
   if (was_up)
     for (const node_state::replica& replica : node->replicas)
       services_[replica.service].replicas.link_broke(replica.index, now);
@@ -159,29 +159,29 @@ void peer_manager::link_congested(node_id id, bool congested) {
   node_state* node = nodes_.find(id);
   if (node == nullptr) return;
   node->congested = congested;
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
 }
 
 void peer_manager::heard_from(node_id id) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || !node->silent) return;
   node->silent = false;
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
 }
 
 bool peer_manager::fell_silent(node_id id) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || id == self_ || node->silent) return false;
   node->silent = true;
-  update_standings(*node, services_);
+  update_replica_health(*node, services_);
   return true;
 }
 
 // --- Time ---------------------------------------------------------------------------------------------
 
 void peer_manager::tick(time_point now, actions& out) {
-  links_.tick(now, out);
-  windows_.tick(now, out);
+  dialler_.tick(now, out);
+  subsets_.tick(now, out);
 }
 
 }  // namespace troupe::router

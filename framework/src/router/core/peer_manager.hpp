@@ -56,14 +56,14 @@ class peer_manager {
   node_state* find(node_id id) { return nodes_.find(id); }
   /// Null where no such node offers the service.
   const node_state::replica* find_replica(node_id id, service_ref service) const;
-  bool is_dialing() const { return links_.is_dialing(); }
+  bool is_dialing() const { return dialler_.is_dialing(); }
   /// See subsetting, for these.
-  subsetting& windows() { return windows_; }
+  subsetting& subsets() { return subsets_; }
 
   // --- Time ----------------------------------------------------------------------------------------
 
   void tick(time_point now, actions& out);
-  time_point next_deadline() const { return std::min(links_.next_deadline(), windows_.next_deadline()); }
+  time_point next_deadline() const { return std::min(dialler_.next_deadline(), subsets_.next_deadline()); }
 
  private:
   void take_view(node_state& node, const node_view& view);
@@ -77,8 +77,8 @@ class peer_manager {
   const std::string zone_;
   service_table& services_;
   node_table nodes_;
-  dialler links_;
-  subsetting windows_;
+  dialler dialler_;
+  subsetting subsets_;
 };
 
 }  // namespace troupe::router

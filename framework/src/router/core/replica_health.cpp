@@ -2,7 +2,7 @@
 
 namespace troupe::router {
 
-void update_standings(const node_state& node, service_table& services) {
+void update_replica_health(const node_state& node, service_table& services) {
   using balancing::health_flag;
   for (const node_state::replica& replica : node.replicas) {
     balancing::replica_set& replicas = services[replica.service].replicas;

@@ -7,6 +7,6 @@
 namespace troupe::router {
 
 /// To be called after any change of the node's link, status, silence, suspicion, or place in a window.
-void update_standings(const node_state& node, service_table& services);
+void update_replica_health(const node_state& node, service_table& services);
 
 }  // namespace troupe::router

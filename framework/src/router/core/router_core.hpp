@@ -68,7 +68,7 @@ class router_core {
   /// Any frame arrived from the node (an answer or a keep-alive): it is not silent.
   void heard_from(node_id node, time_point now) {
     advance_clock(now);
-    links_.heard_from(node);
+    peers_.heard_from(node);
   }
   /// The link's keep-alive had no answer in time: barred until it is heard from again; safe attempts
   /// under way on it go elsewhere at once.
@@ -172,7 +172,7 @@ class router_core {
   const options settings_;
   random_source random_;
   service_table services_;
-  peer_manager links_;
+  peer_manager peers_;
   call_manager calls_;
 };
 

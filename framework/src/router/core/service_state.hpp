@@ -81,7 +81,7 @@ struct service_state {
   std::string name;
   balancing::options balancing;  // the replica set reads it: weights may be changed while it runs
   balancing::replica_set replicas;
-  router::method_availability releases;
+  router::method_availability availability;
   method_table methods;
   std::unique_ptr<balancing::policy> policy;
   std::uint32_t aperture;  // as options::aperture

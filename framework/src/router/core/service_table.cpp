@@ -147,7 +147,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
   // Of its own, so that who looks on changes no choice.
   random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
   balancing::request wanted{.group = group, .key = key};
-  if (method.interface_id != 0) wanted.among = real.releases.only_with(method_set::key_of(method));
+  if (method.interface_id != 0) wanted.among = real.availability.only_with(method_set::key_of(method));
   const auto turns = policy.copy_turns();
   const auto chances = turns ? state.replicas.chances(*turns, wanted, random, now, 1)
                              : state.replicas.chances(policy, wanted, random, now);
@@ -156,7 +156,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
       if (state.replicas.is(i, balancing::health_flag::absent) || each.node != state.replicas.node_of(i)) continue;
       each.next = chances[i];
       each.weight = state.replicas.facts(i).weight;
-      if (method.interface_id != 0 && real.releases.passes_over(i, method_set::key_of(method)))
+      if (method.interface_id != 0 && real.availability.passes_over(i, method_set::key_of(method)))
         each.why = "without this method";
     }
   return told;

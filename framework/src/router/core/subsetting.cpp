@@ -41,7 +41,7 @@ void subsetting::move(service_ref ref, actions& out) {
     node_state::replica& replica = *node.find(ref);
     replica.in = node_state::replica::place{window.includes(position)};
     service.replicas.set(index, balancing::health_flag::outside, replica.is_outside());
-    if (!replica.is_outside()) links_.want(node, out);
+    if (!replica.is_outside()) dialler_.want(node, out);
   }
 }
 
@@ -64,13 +64,13 @@ balancing::router_place subsetting::place_among_callers(service_ref service) con
 void subsetting::reach_out(node_state& node, time_point now, actions& out) {
   node.wanted_until = now + kept_outside;
   alarms_.set_by(alarm::hang_up, node.wanted_until);
-  links_.want(node, out);
+  dialler_.want(node, out);
 }
 
 bool subsetting::reach_beyond(service_ref ref, std::uint64_t method, time_point now, actions& out) {
   service_state& service = services_[ref];
   if (!service.windowed) return false;
-  const auto among = service.releases.only_with(method);
+  const auto among = service.availability.only_with(method);
   bool found = false;
   for (int i = 0; i < reached_beyond; ++i) {
     const auto index = among.empty() ? service.replicas.nth_by_hash(random_.below(service.offered_by))
@@ -93,7 +93,7 @@ void subsetting::hang_up_unneeded(time_point now, actions& out) {
   for (auto& [id, node] : nodes_) {
     if (now < node.wanted_until) alarms_.set_by(alarm::hang_up, node.wanted_until);
     const bool may_go = id != self_ && node.link == link_state::up && node.status != node_status::gone;
-    if (!may_go || links_.is_needed(node, now)) continue;
+    if (!may_go || dialler_.is_needed(node, now)) continue;
     const bool busy =
         std::any_of(node.replicas.begin(), node.replicas.end(), [&](const node_state::replica& replica) {
           return services_[replica.service].replicas.own_in_flight(replica.index) > 0;
@@ -103,8 +103,8 @@ void subsetting::hang_up_unneeded(time_point now, actions& out) {
       continue;
     }
     // Retired before it breaks: that it does is no failure of the replica's.
-    links_.retire(node);
-    update_standings(node, services_);
+    dialler_.retire(node);
+    update_replica_health(node, services_);
     out.push_back(hang_up{id});
   }
 }

@@ -26,7 +26,7 @@ class subsetting {
   /// `self` is this node. All the others must outlive it.
   subsetting(node_id self, node_table& nodes, service_table& services, dialler& links,
                   random_source& random)
-      : self_(self), nodes_(nodes), services_(services), links_(links), random_(random) {}
+      : self_(self), nodes_(nodes), services_(services), dialler_(links), random_(random) {}
 
   /// The service is called from now on: links to its window are wanted.
   void open(service_ref service, actions& out);
@@ -59,7 +59,7 @@ class subsetting {
   const node_id self_;
   node_table& nodes_;
   service_table& services_;
-  dialler& links_;
+  dialler& dialler_;
   random_source& random_;
   std::uint32_t windowed_ = 0;  // services with more replicas than their aperture
   deadline_set<alarm> alarms_;

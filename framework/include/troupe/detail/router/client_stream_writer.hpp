@@ -15,7 +15,7 @@ namespace troupe::router {
 
 class client_stream_writer final : public std::enable_shared_from_this<client_stream_writer> {
  public:
-  explicit client_stream_writer(std::shared_ptr<channel> port) : port_(std::move(port)) {}
+  explicit client_stream_writer(std::shared_ptr<channel> port) : channel_(std::move(port)) {}
   client_stream_writer(const client_stream_writer&) = delete;
   client_stream_writer& operator=(const client_stream_writer&) = delete;
 
@@ -37,7 +37,7 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   void end();
   bool is_awaited = false;  // by a coroutine: see internal::exclusive_wait
 
-  const std::shared_ptr<channel>& port() const { return port_; }
+  const std::shared_ptr<channel>& port() const { return channel_; }
 
   // --- The router's, on the event loop's thread --------------------------------------------------------
 
@@ -52,7 +52,7 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   void send(std::vector<std::byte> frame);
   void wake();
 
-  std::shared_ptr<channel> port_;
+  std::shared_ptr<channel> channel_;
   std::size_t usual_words_ = 0;  // the writer's
 
   mutable runtime::adaptive_mutex mutex_;

@@ -37,7 +37,7 @@ class incoming_stream {
   /// come.
   explicit incoming_stream(std::shared_ptr<channel> port, resumption resume_by = {},
                            std::shared_ptr<client_stream_writer> beside = {})
-      : resume(std::move(resume_by)), sends(std::move(beside)), port_(std::move(port)) {}
+      : resume(std::move(resume_by)), sends(std::move(beside)), channel_(std::move(port)) {}
   incoming_stream(const incoming_stream&) = delete;
   incoming_stream& operator=(const incoming_stream&) = delete;
 
@@ -76,7 +76,7 @@ class incoming_stream {
   void leave();
   bool is_awaited = false;  // by a coroutine: see internal::exclusive_wait
 
-  const std::shared_ptr<channel>& port() const { return port_; }
+  const std::shared_ptr<channel>& port() const { return channel_; }
 
  private:
   struct arrival {
@@ -86,7 +86,7 @@ class incoming_stream {
 
   void give(std::size_t credit);
 
-  std::shared_ptr<channel> port_;
+  std::shared_ptr<channel> channel_;
   runtime::item_queue<arrival, call_error> items_;
   item_admission admit_;  // empty unless memory is limited
   bool is_asked_for_ = false;
@@ -94,8 +94,8 @@ class incoming_stream {
   std::atomic<std::uint64_t> from_{0};                      // an attempt; none: it has not begun
 
   // The reader's alone:
-  attempt_id noted_;  // whose items `notes_` are of
-  streaming::receive_window notes_;
+  attempt_id noted_;  // whose items `receive_window_` are of
+  streaming::receive_window receive_window_;
   std::size_t deferred_credit_ = 0;
 
   std::atomic<bool> has_left_{false};

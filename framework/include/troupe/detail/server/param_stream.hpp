@@ -56,7 +56,7 @@ class param_stream {
   incoming_request* of_;                 // null once that has ended
   std::shared_ptr<peer_budget> budget_;  // null for callers in this process
   runtime::item_queue<queued_item, error> items_;
-  streaming::receive_window notes_;   // the handler's
+  streaming::receive_window receive_window_;   // the handler's
   streaming::stream_window window_;  // the server's
 };
 
