@@ -1,4 +1,4 @@
-// How the router handles the events of its connection pool: node and connection changes, and incoming messages.
+// The router's handlers for its connection pool: node and connection changes, and incoming messages.
 #include <algorithm>
 #include <string>
 #include <string_view>

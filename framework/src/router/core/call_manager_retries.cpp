@@ -17,7 +17,7 @@ constexpr std::uint32_t lost_suspected = 2;
 constexpr duration suspect_pause = 500ms;
 
 /// Whether the whole service is overloaded, so that a retry would only add load. One replica's rejection or
-/// advice does not show that. The router also needs to be throttling the service, or to have no other replica.
+/// advice does not show that. The router must also be throttling the service, or have no other replica.
 bool is_service_overloaded(const call_state& call, const attempt_record& last, service_state& service,
                            random_source& random, time_point now) {
   const auto is_throttling = [&] {

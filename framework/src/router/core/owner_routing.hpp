@@ -19,8 +19,8 @@ namespace troupe::router {
 class peer_manager;
 struct service_state;
 
-/// The presumed owner of each shard: the highest bidder, until a replica names another one. Keys are hashes of
-/// affinity keys.
+/// The presumed owner of each shard: the highest bidder, until a replica names another one. Keys are hashes
+/// of affinity keys.
 class owner_hints {
  public:
   /// Nobody where there is no replica, or the last one did not know.
@@ -36,8 +36,9 @@ struct owner_route {
   bool waits_for_connection = false;                 // the owner's connection is full, or is being opened
 };
 
-/// Picks the presumed owner of the call's key. If that replica is unusable, picks one that can name the current
-/// owner. A call waits at most `patience` for the first connection to the owner. May append a dial to `out`.
+/// Picks the presumed owner of the call's key. If that replica is unusable, picks one that can name the
+/// current owner. A call waits at most `patience` for the first connection to the owner. May append a dial
+/// to `out`.
 owner_route route_to_owner(const call_state& call, service_state& service, peer_manager& peers,
                            duration patience, random_source& random, time_point now, actions& out);
 
