@@ -1,8 +1,8 @@
 # The command `troupe`.
 
-# A verb is a file: commands/explain.cpp defines add_explain_verb(command_line&). Adding one: put its name where
-# `troupe --help` should show it. What begins with a capital is the heading of those that follow.
-set(verbs
+# Each subcommand is one file: commands/explain.cpp defines add_explain_command(command_line&). This list is in the
+# order of `troupe --help`. An entry that starts with a capital letter is the heading of those that follow.
+set(commands
   "Write a service" new dev idl
   "Run a cluster on this machine" up ps logs restart scale down
   "Call" call describe gateway wait
@@ -14,26 +14,26 @@ set(verbs
   "Secure" keys certs can
   "Look up" options docs man completion)
 
-# From that list: add_verbs, which main calls.
+# From that list: add_commands, which main calls.
 set(declarations "")
 set(calls "")
-set(verb_sources "")
-foreach(verb IN LISTS verbs)
-  if(verb MATCHES "^[A-Z]")
-    set(heading "${verb}")
+set(command_sources "")
+foreach(command IN LISTS commands)
+  if(command MATCHES "^[A-Z]")
+    set(heading "${command}")
     continue()
   endif()
-  string(APPEND declarations "void add_${verb}_verb(command_line& to);\n")
-  string(APPEND calls "  add_${verb}_verb(to);\n  to.app.get_subcommand(\"${verb}\")->group(\"${heading}\");\n")
-  list(APPEND verb_sources commands/${verb}.cpp)
+  string(APPEND declarations "void add_${command}_command(command_line& to);\n")
+  string(APPEND calls "  add_${command}_command(to);\n  to.app.get_subcommand(\"${command}\")->group(\"${heading}\");\n")
+  list(APPEND command_sources commands/${command}.cpp)
 endforeach()
-file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp" @ONLY CONTENT [[// Generated from the list of verbs in tools/cli/CMakeLists.txt. Do not edit.
+file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp" @ONLY CONTENT [[// Generated from the list of commands in tools/cli/CMakeLists.txt. Do not edit.
 #include "cli/command.hpp"
 
 namespace troupe::command {
 
 @declarations@
-void add_verbs(command_line& to) {
+void add_commands(command_line& to) {
 @calls@}
 
 }  // namespace troupe::command
@@ -57,9 +57,9 @@ troupe_add_tool(troupe_command
     processes.cpp
     call_lookup.cpp
     canary_load.cpp
-    ${verb_sources}
+    ${command_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
-    "${CMAKE_CURRENT_BINARY_DIR}/verbs.cpp"
+    "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp"
   LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic troupe_static_gateway troupe_static_sqlite troupe_static_postgres CLI11::CLI11
     nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)

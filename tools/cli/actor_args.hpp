@@ -1,4 +1,4 @@
-// The verbs that are about one virtual actor: troupe VERB SERVICE KEY.
+// The subcommands that are about one virtual actor: troupe VERB SERVICE KEY.
 #pragma once
 
 #include <memory>
@@ -8,17 +8,17 @@
 
 namespace troupe::command {
 
-struct one_actor {
+struct actor_args {
   std::string service, key;
 };
 
-inline void add_verb_of_actor(command_line& to, const std::string& name, const std::string& what,
-                              void (*run)(const common_options&, const one_actor&)) {
-  const auto wanted = std::make_shared<one_actor>();
-  auto* verb = to.verb(name, what, "  troupe " + name + " bank.Account ann\n",
+inline void add_actor_command(command_line& to, const std::string& name, const std::string& what,
+                              void (*run)(const common_options&, const actor_args&)) {
+  const auto wanted = std::make_shared<actor_args>();
+  auto* command = to.add_command(name, what, "  troupe " + name + " bank.Account ann\n",
                        [&common = to.common, wanted, run] { run(common, *wanted); });
-  verb->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
-  verb->add_option("KEY", wanted->key, "a text, a number, an enumerant, or Data in base64")->required();
+  command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
+  command->add_option("KEY", wanted->key, "a text, a number, an enumerant, or Data in base64")->required();
 }
 
 }  // namespace troupe::command

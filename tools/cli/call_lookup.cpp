@@ -65,7 +65,7 @@ void print_call(admin::RecentCall::Reader call, const std::string& from) {
 
 }  // namespace
 
-remembered_call find_call(const connection& to, const std::string& call, const std::string& node) {
+found_call find_call(const connection& to, const std::string& call, const std::string& node) {
   std::string forgotten, denied;
   for (const auto& one : to.answering(node)) {
     auto told = to.admin().explainCall(call).on(one.self.node).within(ask_within).wait();

@@ -24,7 +24,7 @@ class call_tree {
   /// Asks all nodes, and says which do not answer. `id`: 32 hex digits.
   call_tree(const connection& to, const std::string& id) {
     const auto asked = to.answering();
-    auto told = ask_all(
+    auto told = fan_out(
         asked, [&](const auto& one) { return to.admin().trace(id).on(one.self.node).within(ask_within); });
     stop_if_all_denied(told);
     for (std::size_t i = 0; i < asked.size(); ++i) {

@@ -8,15 +8,15 @@
 
 namespace troupe::command {
 
-void trickle::add(const std::string& method, const std::string& params) {
+void canary_load::add(const std::string& method, const std::string& params) {
   const auto named = to_.target_of(method);
   const auto& found = find_method(interfaces_.emplace_back(to_.describe(named.service)), named.method);
   if (found.item || found.sent)
-    throw stopped(misused, method + " has a stream: take a method that answers once");
+    throw stopped(usage_error, method + " has a stream: take a method that answers once");
   calls_.push_back(prepare(found, params_text(params)));
 }
 
-void trickle::add_harmless() {
+void canary_load::add_harmless() {
   std::set<std::string> services;
   for (const auto& member : to_.answering())
     for (const auto& offered : member.document.services)
@@ -31,7 +31,7 @@ void trickle::add_harmless() {
     }
 }
 
-std::unique_ptr<load::steady_load> trickle::start(double per_second) {
+std::unique_ptr<load::steady_load> canary_load::start(double per_second) {
   if (calls_.empty()) return nullptr;
   return std::make_unique<load::steady_load>(per_second,
                                              [this](std::uint64_t number, load::steady_load::done ended) {
@@ -41,11 +41,11 @@ std::unique_ptr<load::steady_load> trickle::start(double per_second) {
                                              });
 }
 
-trickle::prepared trickle::prepare(const reflection::method_view& method, const std::string& params) {
-  return {&method, take(traffic::params_template::parse(method, params, content_of), misused)};
+canary_load::prepared canary_load::prepare(const reflection::method_view& method, const std::string& params) {
+  return {&method, take(traffic::params_template::parse(method, params, content_of), usage_error)};
 }
 
-result<troupe::call<capnp::AnyPointer>> trickle::make(prepared& one, std::uint64_t number) {
+result<troupe::call<capnp::AnyPointer>> canary_load::make(prepared& one, std::uint64_t number) {
   const std::lock_guard lock(drawing_);
   random_source random(number);
   auto drawn = one.params.draw(random);

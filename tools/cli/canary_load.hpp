@@ -12,10 +12,10 @@
 
 namespace troupe::command {
 
-class trickle {
+class canary_load {
  public:
   /// `to` outlives it.
-  explicit trickle(connection& to) : to_(to) {}
+  explicit canary_load(connection& to) : to_(to) {}
 
   /// `params`: JSON with ranges, or @FILE. Throws stopped where there is no such method, it has a stream, or
   /// they do not fit.

@@ -27,7 +27,7 @@ std::string without_wildcards(const std::string& line) {
   return made;
 }
 
-/// Asks the verbs themselves, so that a slip in the last step is found before the first has done harm.
+/// Asks the subcommands themselves, so that a slip in the last step is found before the first has done harm.
 chaos_step step_of(const std::string& line, simulator::section& in, const char* key) {
   chaos_step step{line};
   wordexp_t split{};
@@ -41,13 +41,13 @@ chaos_step step_of(const std::string& line, simulator::section& in, const char* 
   CLI::App app("", "troupe");
   common_options common;
   std::function<void()> chosen;
-  command_line verbs{app, common, chosen};
+  command_line commands{app, common, chosen};
   app.require_subcommand(0, 1);
-  add_verbs(verbs);
+  add_commands(commands);
   try {
     app.parse(std::vector<std::string>(step.words.rbegin(), step.words.rend()));
   } catch (const CLI::ParseError& problem) {
-    in.wrong(key, "\"" + line + "\": " + misuse(problem, app));
+    in.wrong(key, "\"" + line + "\": " + usage_error_message(problem, app));
   }
   if (app.got_subcommand("chaos")) in.wrong(key, "another plan: write its steps here");
   return step;
@@ -87,10 +87,10 @@ chaos_plan chaos_plan_of(simulator::section& from) {
 chaos_plan read_chaos_plan(const std::string& path) {
   std::vector<chaos_plan> plans;
   take(simulator::read_cells(
-           take(content_of(path), misused), path,
+           take(content_of(path), usage_error), path,
            [&](simulator::section& from, const auto&) { plans.push_back(chaos_plan_of(from)); }),
-       misused);
-  if (plans.size() != 1) throw stopped(misused, path + " is one plan: leave [grid] and [[cell]] out");
+       usage_error);
+  if (plans.size() != 1) throw stopped(usage_error, path + " is one plan: leave [grid] and [[cell]] out");
   return plans.front();
 }
 

@@ -14,8 +14,8 @@ namespace troupe::command {
 struct chaos_step {
   std::string line;                // "kill cart-2"; empty: nothing is done
   std::vector<std::string> words;  // the same, as a shell splits it
-  duration timeout = 1min;         // for the verb
-  duration lasts = 1s;             // after the verb is done
+  duration timeout = 1min;         // for the subcommand
+  duration lasts = 1s;             // after the subcommand is done
 };
 
 struct chaos_plan {

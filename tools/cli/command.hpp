@@ -1,5 +1,4 @@
-// What every verb of the command shares: exit codes, the options that hold everywhere, and how a verb ends
-// when it cannot do what it was asked.
+// Shared by all subcommands: exit codes, global options, and the exception that ends a subcommand.
 #pragma once
 
 #include <functional>
@@ -20,7 +19,7 @@ namespace troupe::command {
 enum exit_code : int {
   done = 0,
   failed = 1,         // what was asked for failed: a call's error, too
-  misused = 2,        // the command line makes no sense
+  usage_error = 2,        // the command line makes no sense
   nothing_there = 3,  // no cluster is up, no such node, group or service
   not_started = 4,    // a cluster could not be started
 };
@@ -51,7 +50,7 @@ T take(result<T> from, exit_code otherwise = failed) {
 
 enum class format : std::uint8_t { table, json };
 
-/// The options that hold for every verb.
+/// The options that hold for every subcommand.
 struct common_options {
   command::format format = format::table;
   std::string cluster;                                 // empty: the one that is up
@@ -62,15 +61,15 @@ struct common_options {
   std::vector<std::string> served_by;
 };
 
-/// Where the verbs are added, and where the chosen one leaves what is to be done.
+/// Where the subcommands are added, and where the chosen one leaves what is to be done.
 struct command_line {
   CLI::App& app;
   common_options& common;
   std::function<void()>& chosen;
 
   /// `run` happens after the whole command line has been read.
-  CLI::App* verb(const std::string& name, const std::string& what, const std::string& examples,
-                 std::function<void()> run) {
+  CLI::App* add_command(const std::string& name, const std::string& what, const std::string& examples,
+                        std::function<void()> run) {
     auto* added = app.add_subcommand(name, what);
     added->footer("Examples:\n" + examples + "\nOptions that hold for every verb: troupe --help");
     added->callback([chosen = &chosen, run = std::move(run)] { *chosen = run; });
@@ -93,8 +92,7 @@ inline CLI::Option* add_duration(CLI::App* to, const std::string& name, duration
       ->type_name("DURATION");
 }
 
-/// Adds every verb of verbs/, in the order and the groups of the list in CMakeLists.txt, which are those of
-/// --help.
-void add_verbs(command_line& to);
+/// Adds all subcommands, in the order and the groups of the list in CMakeLists.txt.
+void add_commands(command_line& to);
 
 }  // namespace troupe::command

@@ -9,8 +9,8 @@
 namespace troupe::command {
 
 /// Those that --help shows, in its order.
-inline std::vector<const CLI::App*> shown_verbs(const CLI::App& of) {
-  return of.get_subcommands([](const CLI::App* verb) { return !verb->get_group().empty(); });
+inline std::vector<const CLI::App*> shown_commands(const CLI::App& of) {
+  return of.get_subcommands([](const CLI::App* command) { return !command->get_group().empty(); });
 }
 
 /// The same of options, and of what is given by its place.

@@ -31,7 +31,7 @@ local::shown_files shown_by(const common_options& common, const local::local_clu
 
 connection::connection(const common_options& common) : address_(common.address) {
   if (!address_.empty()) {
-    if (const auto parts = split_host_port(address_); !parts) throw stopped(misused, parts.error().text);
+    if (const auto parts = split_host_port(address_); !parts) throw stopped(usage_error, parts.error().text);
     const auto here = local_cluster_at(address_);
     const auto by = shown_by(common, here ? &*here : nullptr);
     keyring_ = by.keyring;
@@ -157,7 +157,7 @@ reflection::interface_view connection::describe(const std::string& service) cons
   std::string problem;
   for (auto& [growth, asked] : by_growth) {
     if (asked.size() > describers_max) asked.resize(describers_max);
-    const auto told = ask_any(asked, [&](const auto& one) {
+    const auto told = first_success(asked, [&](const auto& one) {
       return admin().describe(service).on(one.self.node).within(describe_within);
     });
     if (told)

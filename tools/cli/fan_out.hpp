@@ -20,7 +20,7 @@ namespace troupe::command {
 
 /// What `ask(member)` gives of each, under way.
 template <class Ask>
-auto ask_each(const std::vector<membership::member>& whom, Ask ask) {
+auto start_fan_out(const std::vector<membership::member>& whom, Ask ask) {
   using answer = decltype(ask(whom.front()).wait());
   std::vector<std::future<answer>> all;
   for (const auto& one : whom) {
@@ -33,8 +33,8 @@ auto ask_each(const std::vector<membership::member>& whom, Ask ask) {
 
 /// The answers, in the order of `whom`.
 template <class Ask>
-auto ask_all(const std::vector<membership::member>& whom, Ask ask) {
-  auto under_way = ask_each(whom, std::move(ask));
+auto fan_out(const std::vector<membership::member>& whom, Ask ask) {
+  auto under_way = start_fan_out(whom, std::move(ask));
   std::vector<decltype(under_way.front().get())> all;
   for (auto& one : under_way) all.push_back(one.get());
   return all;
@@ -60,8 +60,8 @@ void stop_if_all_denied(const Answers& answers) {
 
 /// The first that is no error; else the last error. REQUIRES: somebody to ask.
 template <class Ask>
-auto ask_any(const std::vector<membership::member>& whom, Ask ask) {
-  auto under_way = ask_each(whom, std::move(ask));
+auto first_success(const std::vector<membership::member>& whom, Ask ask) {
+  auto under_way = start_fan_out(whom, std::move(ask));
   for (;;)
     for (auto one = under_way.begin(); one != under_way.end();) {
       if (one->wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {

@@ -111,16 +111,16 @@ security::key key_to_install(const std::string& what) {
   if (what.empty()) return security::key::generate();
   if (const auto file = security::read_ring_file(what)) {
     if (const auto* primary = file->primary(); primary != nullptr && primary->secret) return *primary->secret;
-    throw stopped(misused, what + " has no key that could be installed");
+    throw stopped(usage_error, what + " has no key that could be installed");
   }
   std::string text = what;
-  if (what == "-" && !std::getline(std::cin, text)) throw stopped(misused, "there is no key on stdin");
-  return take(security::key::parse(text), misused);
+  if (what == "-" && !std::getline(std::cin, text)) throw stopped(usage_error, "there is no key on stdin");
+  return take(security::key::parse(text), usage_error);
 }
 
 }  // namespace
 
-void order_keys(const common_options& common, key_options wanted) {
+void run_keyring_command(const common_options& common, key_options wanted) {
   std::optional<security::key> fresh;
   std::string text = wanted.action + " " + wanted.what;
   if (wanted.action == "install") {
@@ -128,7 +128,7 @@ void order_keys(const common_options& common, key_options wanted) {
     text = "install " + fresh->to_text();
     wanted.what = to_string(fresh->id());
   } else if (!security::parse_key_id(wanted.what)) {
-    throw stopped(misused, "keys " + wanted.action + " wants the ID of a key, as troupe keys shows it");
+    throw stopped(usage_error, "keys " + wanted.action + " wants the ID of a key, as troupe keys shows it");
   }
   if (wanted.compromised) text += " compromised";
   const connection to(common);
@@ -136,7 +136,7 @@ void order_keys(const common_options& common, key_options wanted) {
     throw stopped(nothing_there,
                   "an order about keys is sealed with one of them: say --keyring FILE. Where "
                   "gossip is open, no key can be installed: start the nodes with one");
-  const auto keys = take(security::read_ring_file(to.keyring()), misused);
+  const auto keys = take(security::read_ring_file(to.keyring()), usage_error);
   check(to, wanted);
   give(to, to.asked(wanted.from), keys, text);
   const auto late = await(to, [&](const node_keys& one) {

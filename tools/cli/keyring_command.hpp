@@ -19,6 +19,6 @@ struct key_options {
 };
 
 /// Installs, uses or retires a key everywhere, and prints what has come of it. Throws stopped.
-void order_keys(const common_options& common, key_options wanted);
+void run_keyring_command(const common_options& common, key_options wanted);
 
 }  // namespace troupe::command

@@ -45,22 +45,22 @@ simulator::curve times_by_nines(const std::string& name, const traffic::histogra
 
 }  // namespace
 
-CLI::Option* add_load_options(CLI::App* verb, load_options& into) {
+CLI::Option* add_load_options(CLI::App* command, load_options& into) {
   using texts = std::vector<std::string>;
-  auto* const closed = verb->add_option("--in-flight", into.in_flight,
+  auto* const closed = command->add_option("--in-flight", into.in_flight,
                                         "a closed loop: so many at once, the next when one ends")
                            ->check(CLI::Range(1u, load_in_flight_max));
-  verb->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
-  add_duration(verb, "--timeout", into.timeout, "of each call, in place of its method's");
-  add_metadata_option(verb, into.metadata);
+  command->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
+  add_duration(command, "--timeout", into.timeout, "of each call, in place of its method's");
+  add_metadata_option(command, into.metadata);
   const auto expect = [&into](const texts& all) {
-    for (const auto& each : all) into.expected.push_back(take(traffic::parse_expectation(each), misused));
+    for (const auto& each : all) into.expected.push_back(take(traffic::parse_threshold(each), usage_error));
   };
-  verb->add_option_function<texts>("--expect", expect, "or the exit code is 1: p99=2ms,errors=0.1%,rate=5000")
+  command->add_option_function<texts>("--expect", expect, "or the exit code is 1: p99=2ms,errors=0.1%,rate=5000")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME=LIMIT");
-  verb->add_option("--picture", into.picture, "draws the times of each replica, as SVG")->type_name("FILE");
+  command->add_option("--picture", into.chart_file, "draws the times of each replica, as SVG")->type_name("FILE");
   return closed;
 }
 
@@ -88,12 +88,12 @@ load_run::load_run(const connection& to, const std::string& service, const load_
   if (only &&
       std::none_of(serving.begin(), serving.end(), [&](const auto& one) { return one.self.node == only; }))
     throw stopped(nothing_there, options.node + " does not serve " + service + ": see troupe services");
-  (void)ask_all(serving,
+  (void)fan_out(serving,
                 [&](const auto& one) { return to.admin().node().on(one.self.node).within(ask_within); });
 
   const until_interrupted running(duration::max());
   progress_line progress;
-  found_ = take(traffic::drive(what, [&](std::uint64_t calls, std::uint64_t errors) {
+  found_ = take(traffic::run_load(what, [&](std::uint64_t calls, std::uint64_t errors) {
     progress.show(std::to_string(calls) + " calls, " + std::to_string(errors) + " failed");
     if (!running.goes_on()) std::signal(SIGINT, SIG_DFL);  // a second time, no answer is waited for
     return running.goes_on();
@@ -107,7 +107,7 @@ load_run::load_run(const connection& to, const std::string& service, const load_
     replicas_[names.contains(id) ? names[id] : to_hex(id.value)] = counted;
 }
 
-double load_run::per_second(const traffic::tally& of) const {
+double load_run::per_second(const traffic::call_stats& of) const {
   return static_cast<double>(of.calls) / to_seconds(found_.lasted);
 }
 
@@ -116,7 +116,7 @@ void load_run::print() const {
       {"REPLICA"}, {"CALLS", align::right}, {"CALLS/S", align::right}, {"ERRORS", align::right}};
   for (const auto& each : traffic::quantiles) columns.push_back({std::string(each.name), align::right});
   table shown(std::move(columns));
-  const auto add = [&](const std::string& name, const traffic::tally& of) {
+  const auto add = [&](const std::string& name, const traffic::call_stats& of) {
     std::vector<cell> row{name,
                           std::to_string(of.calls),
                           fixed(per_second(of), 0),
@@ -139,7 +139,7 @@ void load_run::print() const {
 
 nlohmann::ordered_json load_run::as_json() const {
   using object = nlohmann::ordered_json;
-  const auto of = [this](const traffic::tally& counted) {
+  const auto of = [this](const traffic::call_stats& counted) {
     auto value = object::object(
         {{"calls", counted.calls}, {"perSecond", per_second(counted)}, {"errors", counted.errors}});
     auto& codes = value["codes"] = object::object();
@@ -157,14 +157,14 @@ nlohmann::ordered_json load_run::as_json() const {
 }
 
 void load_run::conclude(std::vector<std::string> complaints) const {
-  if (!options_.picture.empty()) {
+  if (!options_.chart_file.empty()) {
     simulator::chart drawn{service_,
                            "nines: 1 is p90, 2 is p99, 3 is p99.9",
                            "ms",
                            simulator::scale::logarithmic,
                            {times_by_nines("in all", all().times)}};
     for (const auto& [name, counted] : replicas_) drawn.curves.push_back(times_by_nines(name, counted.times));
-    if (const auto written = write_picture(drawn, options_.picture); !written)
+    if (const auto written = write_picture(drawn, options_.chart_file); !written)
       complaints.push_back(written.error().text);
   }
   for (const auto& expected : options_.expected)

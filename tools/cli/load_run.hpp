@@ -19,12 +19,12 @@ struct load_options {
   std::string node;
   duration timeout{0};
   router::metadata metadata;
-  std::vector<traffic::expectation> expected;
-  std::string picture;
+  std::vector<traffic::threshold> expected;
+  std::string chart_file;
 };
 
 /// Gives --in-flight, which excludes what opens the loop.
-CLI::Option* add_load_options(CLI::App* verb, load_options& into);
+CLI::Option* add_load_options(CLI::App* command, load_options& into);
 
 /// With its flaws on stderr. Throws stopped.
 traffic::recording open_recording(const std::string& path);
@@ -38,15 +38,15 @@ class load_run {
   nlohmann::ordered_json as_json() const;
   /// Writes the picture. Throws stopped where an expectation is not met, or there are other `complaints`.
   void conclude(std::vector<std::string> complaints) const;
-  const traffic::tally& all() const { return found_.all; }
+  const traffic::call_stats& all() const { return found_.all; }
 
  private:
-  double per_second(const traffic::tally& of) const;
+  double per_second(const traffic::call_stats& of) const;
 
   std::string service_;
   const load_options& options_;
-  traffic::findings found_;
-  std::map<std::string, traffic::tally> replicas_;
+  traffic::load_result found_;
+  std::map<std::string, traffic::call_stats> replicas_;
 };
 
 }  // namespace troupe::command

@@ -43,7 +43,7 @@ constexpr const char* footer =
 /// As a gateway answers it, so that programs know one form of an error.
 nlohmann::ordered_json complaint_json(const stopped& problem) {
   using troupe::gateway::refusal;
-  const troupe::error own{problem.code() == misused         ? troupe::code::invalid_argument
+  const troupe::error own{problem.code() == usage_error         ? troupe::code::invalid_argument
                           : problem.code() == nothing_there ? troupe::code::not_found
                                                             : troupe::code::unknown,
                           problem.what()};
@@ -52,10 +52,10 @@ nlohmann::ordered_json complaint_json(const stopped& problem) {
 }
 
 /// As it was typed: of a line that makes no sense, no option need have had its effect.
-bool says_json(const CLI::App& verb) {
-  const auto* const format = verb.get_option_no_throw("--output");
+bool says_json(const CLI::App& command) {
+  const auto* const format = command.get_option_no_throw("--output");
   if (format != nullptr && !format->results().empty()) return format->results().back() == "json";
-  return !verb.get_subcommands().empty() && says_json(*verb.get_subcommands().front());
+  return !command.get_subcommands().empty() && says_json(*command.get_subcommands().front());
 }
 
 int complain(const CLI::App& app, const stopped& problem) {
@@ -107,7 +107,7 @@ int main(int argc, char** argv) {
 
   std::function<void()> chosen;
   command_line line{app, common, chosen};
-  add_verbs(line);
+  add_commands(line);
   try {
     if (argc == 1) throw CLI::CallForHelp();
     app.parse(argc, argv);
@@ -117,7 +117,7 @@ int main(int argc, char** argv) {
     return done;
   } catch (const CLI::ParseError& problem) {
     if (problem.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) return app.exit(problem), done;
-    return complain(app, {misused, misuse(problem, app)});
+    return complain(app, {usage_error, usage_error_message(problem, app)});
   } catch (const stopped& problem) {
     return complain(app, problem);
   } catch (const std::exception& problem) {

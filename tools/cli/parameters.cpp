@@ -33,10 +33,10 @@ result<std::string> content_of(const std::string& path) {
 }
 
 std::string params_text(const std::string& said) {
-  return said.starts_with('@') ? take(content_of(said.substr(1)), misused) : said;
+  return said.starts_with('@') ? take(content_of(said.substr(1)), usage_error) : said;
 }
 
-void add_metadata_option(CLI::App* verb, router::metadata& into) {
+void add_metadata_option(CLI::App* command, router::metadata& into) {
   using texts = std::vector<std::string>;
   const auto with = [&into](const texts& all) {
     for (const auto& each : all) {
@@ -46,7 +46,7 @@ void add_metadata_option(CLI::App* verb, router::metadata& into) {
       into.emplace_back(each.substr(0, at), each.substr(at + 1));
     }
   };
-  verb->add_option_function<texts>("--with", with, "metadata of each call: a token, a tenant")
+  command->add_option_function<texts>("--with", with, "metadata of each call: a token, a tenant")
       ->allow_extra_args(false)
       ->type_name("KEY=VALUE");
 }

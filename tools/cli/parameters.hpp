@@ -20,6 +20,6 @@ result<std::string> content_of(const std::string& path);
 std::string params_text(const std::string& said);
 
 /// --with KEY=VALUE
-void add_metadata_option(CLI::App* verb, router::metadata& into);
+void add_metadata_option(CLI::App* command, router::metadata& into);
 
 }  // namespace troupe::command

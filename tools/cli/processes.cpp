@@ -74,7 +74,7 @@ void add_gateway(local::cluster_file& to) {
   to.groups.push_back({.name = "gateway",
                        .program = fs::read_symlink("/proc/self/exe"),
                        .arguments = std::move(options),
-                       .verb = "gateway"});
+                       .subcommand = "gateway"});
   if (to.certificates)
     for (auto& group : to.groups)
       group.arguments.emplace_back("--impersonate=node:gateway-1: client:* operator:*");
@@ -98,7 +98,7 @@ std::string operator_token_of(const local::local_cluster& of) {
         std::any_of(group.arguments.begin(), group.arguments.end(), [](const auto& each) {
           return each.starts_with("--gateway.tokens") || each.starts_with("--gateway.client");
         });
-    return group.verb == "gateway" && !has_own_authentication ? local::operator_token(of.folder()) : "";
+    return group.subcommand == "gateway" && !has_own_authentication ? local::operator_token(of.folder()) : "";
   }
   return {};
 }
@@ -121,7 +121,7 @@ void signal_nodes(const common_options& common, const std::vector<std::string>& 
 
 local::local_cluster local_cluster_of(const common_options& common) {
   if (!common.address.empty())
-    throw stopped(misused, "this verb works on the processes of this machine: leave --address out");
+    throw stopped(usage_error, "this verb works on the processes of this machine: leave --address out");
   const auto names = clusters_here();
   auto name = common.cluster;
   if (name.empty() && names.empty())
@@ -129,7 +129,7 @@ local::local_cluster local_cluster_of(const common_options& common) {
                                      fs::current_path().string() +
                                      " and above): start one with troupe up PATH");
   if (name.empty() && names.size() > 1)
-    throw stopped(misused, "several clusters are up: say --cluster with one of " + joined(names));
+    throw stopped(usage_error, "several clusters are up: say --cluster with one of " + joined(names));
   if (name.empty()) name = names.front();
   if (std::find(names.begin(), names.end(), name) == names.end())
     throw stopped(nothing_there, "cluster '" + name + "' is not up here" +
@@ -151,11 +151,11 @@ void await_ready(const local::local_cluster& here, std::vector<std::string> name
     throw stopped(failed, ready.error().text);
 }
 
-void add_start_options(CLI::App* verb, start_options& into) {
-  verb->add_option("--log-level", into.log_level, "of the nodes: trace, debug, info, warn, error, off")
+void add_start_options(CLI::App* command, start_options& into) {
+  command->add_option("--log-level", into.log_level, "of the nodes: trace, debug, info, warn, error, off")
       ->capture_default_str();
-  verb->add_flag("--no-gateway", into.no_gateway, "no node more that answers HTTP");
-  add_duration(verb, "--timeout", into.limit, "how long it may take (30s)");
+  command->add_flag("--no-gateway", into.no_gateway, "no node more that answers HTTP");
+  add_duration(command, "--timeout", into.limit, "how long it may take (30s)");
 }
 
 local::local_cluster start_cluster(const common_options& common, local::cluster_file file,
@@ -214,10 +214,10 @@ void print_nodes(const common_options& common, const local::local_cluster& of) {
     std::printf("Operator token, for the actions and the Calls view of its page: %s\n", token.c_str());
 }
 
-void add_signal_verb(command_line& to, const std::string& name, const std::string& what, int signal,
+void add_signal_command(command_line& to, const std::string& name, const std::string& what, int signal,
                      const std::string& past) {
   const auto nodes = std::make_shared<std::vector<std::string>>();
-  to.verb(name, what, "  troupe " + name + " cart-2\n  troupe " + name + " cart-2 cart-3\n",
+  to.add_command(name, what, "  troupe " + name + " cart-2\n  troupe " + name + " cart-2 cart-3\n",
           [&common = to.common, nodes, signal, past] { signal_nodes(common, *nodes, signal, past); })
       ->add_option("NODE,--node", *nodes, "names, as troupe ps shows them")
       ->required();

@@ -27,7 +27,7 @@ struct start_options {
   duration limit = std::chrono::seconds(30);
   bool no_gateway = false;
 };
-void add_start_options(CLI::App* verb, start_options& into);
+void add_start_options(CLI::App* command, start_options& into);
 /// Starts it, with its state in the current folder, and waits until every node is ready. Throws stopped, and
 /// then nothing of it runs.
 local::local_cluster start_cluster(const common_options& common, local::cluster_file file,
@@ -36,8 +36,8 @@ local::local_cluster start_cluster(const common_options& common, local::cluster_
 /// Every node, with its state, and where HTTP is answered.
 void print_nodes(const common_options& common, const local::local_cluster& of);
 
-/// A verb that sends `signal` to each node named. `past` says it afterwards: "paused".
-void add_signal_verb(command_line& to, const std::string& name, const std::string& what, int signal,
+/// A subcommand that sends `signal` to each node named. `past` says it afterwards: "paused".
+void add_signal_command(command_line& to, const std::string& name, const std::string& what, int signal,
                      const std::string& past);
 
 }  // namespace troupe::command

@@ -14,18 +14,18 @@ namespace troupe::command {
 
 namespace {
 
-/// Its own, and those that hold for every verb.
-std::vector<std::string_view> long_options_of(const CLI::App* verb) {
+/// Its own, and those that hold for every subcommand.
+std::vector<std::string_view> long_options_of(const CLI::App* command) {
   std::vector<std::string_view> names;
-  for (; verb != nullptr; verb = verb->get_parent())
-    for (const auto* const option : verb->get_options())
+  for (; command != nullptr; command = command->get_parent())
+    for (const auto* const option : command->get_options())
       for (const auto& name : option->get_lnames()) names.push_back(name);
   return names;
 }
 
-std::vector<std::string_view> verbs_within(const CLI::App& verb) {
+std::vector<std::string_view> subcommands_of(const CLI::App& command) {
   std::vector<std::string_view> names;
-  for (const auto* const one : verb.get_subcommands({})) names.push_back(one->get_name());
+  for (const auto* const one : command.get_subcommands({})) names.push_back(one->get_name());
   return names;
 }
 
@@ -43,9 +43,9 @@ std::string in_plain_words(const std::string& text) {
 }
 
 /// The parser's messages repeat the value that it rejected.
-std::string redact_values(std::string message, const CLI::App* verb) {
-  for (; verb != nullptr; verb = verb->get_parent())
-    for (const auto* const option : verb->get_options())
+std::string redact_values(std::string message, const CLI::App* command) {
+  for (; command != nullptr; command = command->get_parent())
+    for (const auto* const option : command->get_options())
       for (const auto& value : option->results())
         if (const auto at = message.find(value); at != std::string::npos)
           message.replace(at, value.size(), redact(value));
@@ -54,27 +54,27 @@ std::string redact_values(std::string message, const CLI::App* verb) {
 
 }  // namespace
 
-std::string misuse(const CLI::ParseError& problem, const CLI::App& app) {
-  const CLI::App* verb = &app;
+std::string usage_error_message(const CLI::ParseError& problem, const CLI::App& app) {
+  const CLI::App* command = &app;
   std::string line = app.get_name();
-  while (!verb->get_subcommands().empty()) {
-    verb = verb->get_subcommands().front();
-    line += " " + verb->get_name();
+  while (!command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+    line += " " + command->get_name();
   }
-  auto text = redact_values(in_plain_words(problem.what()), verb);
+  auto text = redact_values(in_plain_words(problem.what()), command);
   const auto rest = app.remaining(true);
-  const auto verbs = verbs_within(*verb);
+  const auto commands = subcommands_of(*command);
   if (text.ends_with(" missing")) {
     text = text.substr(0, text.find(':')) + " needs a value";
   } else if (!rest.empty() && rest.front().starts_with('-')) {
     const auto word = without_option_value(rest.front());
     const auto name = std::string_view(word).substr(std::min(word.find_first_not_of('-'), word.size()));
-    text = "there is no option '" + word + "'" + did_you_mean(name, long_options_of(verb));
+    text = "there is no option '" + word + "'" + did_you_mean(name, long_options_of(command));
   } else if (!rest.empty()) {
-    text = verbs.empty()
+    text = commands.empty()
                ? "'" + redact(rest.front()) + "' is more than " + line + " takes"
-               : "there is no verb '" + redact(rest.front()) + "'" + did_you_mean(rest.front(), verbs);
-  } else if (!verbs.empty() && dynamic_cast<const CLI::RequiredError*>(&problem) != nullptr) {
+               : "there is no verb '" + redact(rest.front()) + "'" + did_you_mean(rest.front(), commands);
+  } else if (!commands.empty() && dynamic_cast<const CLI::RequiredError*>(&problem) != nullptr) {
     text = line + " needs a verb";
   }
   return text + " (" + line + " --help tells more)";

@@ -8,6 +8,6 @@
 namespace troupe::command {
 
 /// What is wrong with the line that `app` has read, what may have been meant, and where to look.
-std::string misuse(const CLI::ParseError& problem, const CLI::App& app);
+std::string usage_error_message(const CLI::ParseError& problem, const CLI::App& app);
 
 }  // namespace troupe::command

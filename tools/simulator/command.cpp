@@ -174,129 +174,129 @@ void hold_graphs(const wishes& what) {
   show(take(hold_graph_trials(read_all("graphs", what.scenarios, read_graph_scenario), how)), how, what);
 }
 
-/// What all verbs take.
-void add_common(CLI::App* verb, const std::shared_ptr<wishes>& what) {
-  verb->add_option("--seeds", what->seeds, "how many seeds the medians are of")
+/// What all subcommands take.
+void add_common(CLI::App* command, const std::shared_ptr<wishes>& what) {
+  command->add_option("--seeds", what->seeds, "how many seeds the medians are of")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
-  verb->add_option("--first-seed", what->first_seed, "of those; tune on some, report on others")
+  command->add_option("--first-seed", what->first_seed, "of those; tune on some, report on others")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  verb->add_option("--seed", what->seed, "one seed alone, to replay a run")->check(CLI::PositiveNumber);
-  verb->add_option("--threads", what->threads, "runs at the same time")
+  command->add_option("--seed", what->seed, "one seed alone, to replay a run")->check(CLI::PositiveNumber);
+  command->add_option("--threads", what->threads, "runs at the same time")
       ->check(CLI::Range(1, 2))
       ->capture_default_str();
-  verb->add_flag("--table", what->table, "the table, also beside JSON: there on the error output");
-  verb->add_option("-o,--output", what->format, "table or json")->check(CLI::IsMember({"table", "json"}));
+  command->add_flag("--table", what->table, "the table, also beside JSON: there on the error output");
+  command->add_option("-o,--output", what->format, "table or json")->check(CLI::IsMember({"table", "json"}));
 }
 
-void add_pictures(CLI::App* verb, const std::shared_ptr<wishes>& what) {
-  verb->add_option("--pictures", what->pictures, "writes SVG files there")->type_name("FOLDER");
+void add_pictures(CLI::App* command, const std::shared_ptr<wishes>& what) {
+  command->add_option("--pictures", what->pictures, "writes SVG files there")->type_name("FOLDER");
 }
 
 }  // namespace
 
-void add_balance_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
+void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
   auto what = std::make_shared<wishes>();
-  auto* verb =
+  auto* command =
       to.add_subcommand("balance", "Choosing a replica: policies against each other in virtual time");
-  verb->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
-  verb->add_option("--policies", what->columns, "only these, such as dynamic_score,oracle")
+  command->add_option("--policies", what->columns, "only these, such as dynamic_score,oracle")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME");
-  add_common(verb, what);
-  add_pictures(verb, what);
-  verb->add_flag("--quick", what->quick, "one seed, a fifth of the time where nothing happens at set times");
-  verb->add_option("--set", what->settings,
+  add_common(command, what);
+  add_pictures(command, what);
+  command->add_flag("--quick", what->quick, "one seed, a fifth of the time where nothing happens at set times");
+  command->add_option("--set", what->settings,
                    "an option of balance, for ours, or of retry or routing, for the whole router: "
                    "cost_floor=2ms, ejection.first=2s (framework/docs/options.md, and the internal members "
                    "of the option structs)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   if (read != nullptr) {
-    auto* const file = verb->add_option("--traffic", what->traffic,
+    auto* const file = command->add_option("--traffic", what->traffic,
                                         "instead: which policy serves the calls of troupe record best")
                            ->type_name("FILE")
                            ->excludes("scenarios")
                            ->excludes("--pictures");
-    verb->add_option("--pace", what->pace, "at so many times their rate")
+    command->add_option("--pace", what->pace, "at so many times their rate")
         ->check(number_between("0.001", "1000000"))
         ->needs(file);
   }
-  verb->footer(
+  command->footer(
       "Examples:\n"
       "  troupe sim balance                             every scenario, every policy\n"
       "  troupe sim balance prequal_grid --quick        a first look\n"
       "  troupe sim balance sinkhole --seed 3           one run again\n"
       "  troupe sim balance mine.toml --pictures out    a scenario of your own");
-  verb->callback([what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
+  command->callback([what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
 }
 
-void add_membership_verb(CLI::App& to, std::function<void()>& chosen) {
+void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
   auto what = std::make_shared<wishes>();
   what->seeds = 3;
-  auto* verb = to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
-  verb->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+  auto* command = to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
+  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
-  verb->add_option("--modes", what->columns, "only these: ours, memberlist, swim")
+  command->add_option("--modes", what->columns, "only these: ours, memberlist, swim")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"ours", "memberlist", "swim"}))
       ->type_name("NAME");
-  add_common(verb, what);
-  add_pictures(verb, what);
-  verb->add_flag("--quick", what->quick, "one seed, and only clusters of up to 200 nodes");
-  verb->add_option("--schedules", what->schedules,
+  add_common(command, what);
+  add_pictures(command, what);
+  command->add_flag("--quick", what->quick, "one seed, and only clusters of up to 200 nodes");
+  command->add_option("--schedules", what->schedules,
                    "instead: so many schedules of random faults, from --first-seed on; the first that breaks "
                    "a rule is shrunk and printed as a scenario")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
-  verb->add_option("--set", what->settings,
+  command->add_option("--set", what->settings,
                    "an option of membership, such as suspicion_alpha=3 (framework/docs/options.md, and the "
                    "internal members of membership::options)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
-  verb->footer(
+  command->footer(
       "Examples:\n"
       "  troupe sim membership --table                  every row, beside SWIM and memberlist\n"
       "  troupe sim membership split --seed 3           one run again\n"
       "  troupe sim membership --schedules 10000        random faults, a nightly length\n"
       "  troupe sim membership mine.toml --pictures out a scenario of your own, or one that failed");
-  verb->callback([what, chosen = &chosen] { *chosen = [what] { hold_membership(*what); }; });
+  command->callback([what, chosen = &chosen] { *chosen = [what] { hold_membership(*what); }; });
 }
 
-void add_graphs_verb(CLI::App& to, std::function<void()>& chosen) {
+void add_graphs_command(CLI::App& to, std::function<void()>& chosen) {
   auto what = std::make_shared<wishes>();
   what->seeds = 3;
-  auto* verb = to.add_subcommand("graphs", "Overload in graphs of services: who is refused, and where");
-  verb->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+  auto* command = to.add_subcommand("graphs", "Overload in graphs of services: who is refused, and where");
+  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
-  verb->add_option("--rules", what->columns, "only these, such as troupe,rajomon")
+  command->add_option("--rules", what->columns, "only these, such as troupe,rajomon")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME");
-  add_common(verb, what);
-  verb->add_option(
+  add_common(command, what);
+  command->add_option(
           "--random", what->schedules,
           "instead: so many graphs drawn at random, from --first-seed on, each with a surge that must be "
           "over within 2 s of its end")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
-  verb->footer(
+  command->footer(
       "Examples:\n"
       "  troupe sim graphs                              every scenario, every rule\n"
       "  troupe sim graphs mine.toml --rules troupe     a graph of your own");
-  verb->callback([what, chosen = &chosen] { *chosen = [what] { hold_graphs(*what); }; });
+  command->callback([what, chosen = &chosen] { *chosen = [what] { hold_graphs(*what); }; });
 }
 
-void add_sim_verb(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
-  auto* verb = to.add_subcommand("sim", "Simulates clusters in virtual time");
-  verb->require_subcommand(1);
-  add_balance_verb(*verb, chosen, read);
-  add_membership_verb(*verb, chosen);
-  add_graphs_verb(*verb, chosen);
+void add_sim_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
+  auto* command = to.add_subcommand("sim", "Simulates clusters in virtual time");
+  command->require_subcommand(1);
+  add_balance_command(*command, chosen, read);
+  add_membership_command(*command, chosen);
+  add_graphs_command(*command, chosen);
 }
 
 }  // namespace troupe::simulator

@@ -8,9 +8,9 @@ int main(int argc, char** argv) {
   CLI::App app("Simulates Troupe's clusters in virtual time.", "troupe_sim");
   app.require_subcommand(1);
   std::function<void()> chosen;
-  troupe::simulator::add_balance_verb(app, chosen);
-  troupe::simulator::add_membership_verb(app, chosen);
-  troupe::simulator::add_graphs_verb(app, chosen);
+  troupe::simulator::add_balance_command(app, chosen);
+  troupe::simulator::add_membership_command(app, chosen);
+  troupe::simulator::add_graphs_command(app, chosen);
   try {
     app.parse(argc, argv);
     chosen();

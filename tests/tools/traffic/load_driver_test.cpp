@@ -32,12 +32,12 @@ struct vault_fixture {
     here.ready();
   }
 
-  traffic::findings drive(const std::string& json, traffic::plan what) const {
+  traffic::load_result run_load(const std::string& json, traffic::plan what) const {
     const vault::params said(json);
     what.make = [&](std::uint64_t) {
       return here.reflective().start(vault::opening(), said.filled.asReader()).within(1min);
     };
-    return traffic::drive(what, [](auto, auto) { return true; }).value();
+    return traffic::run_load(what, [](auto, auto) { return true; }).value();
   }
   auto record(const char* name) const {
     return here.client<admin::Admin>().record(name, "", 1).within(1min).wait();
@@ -49,7 +49,7 @@ struct vault_fixture {
 }  // namespace
 
 TEST_CASE_FIXTURE(vault_fixture, "a call that leaves late is timed from when it was due") {
-  const auto found = drive(R"({"box": 5})", {.due = [](auto) { return 0ns; }, .in_flight = 1, .calls = 20});
+  const auto found = run_load(R"({"box": 5})", {.due = [](auto) { return 0ns; }, .in_flight = 1, .calls = 20});
   CHECK(found.all.calls == 20);
   CHECK(found.all.times.quantile(.5) >= 10 * 5ms);  // however slow the machine is
   CHECK(found.lateness.quantile(1) >= 19 * 5ms);
@@ -58,7 +58,7 @@ TEST_CASE_FIXTURE(vault_fixture, "a call that leaves late is timed from when it 
 TEST_CASE_FIXTURE(vault_fixture,
                   "an open loop makes every call that is due, and counts those after the warm-up") {
   int made = 0;
-  const auto found = drive("{}", {.due = [](auto number) { return duration(1ms * number); },
+  const auto found = run_load("{}", {.due = [](auto number) { return duration(1ms * number); },
                                   .ended = [&](auto, const auto&) { ++made; },
                                   .in_flight = 100,
                                   .warm_up = 10ms,
@@ -76,21 +76,21 @@ TEST_CASE_FIXTURE(vault_fixture,
                   "secrets do not leave a node that records, and what is too long is counted") {
   CHECK(record("troupe.Admin").error().code == code::invalid_argument);
   auto items = record("test.Vault");
-  drive(R"({"owner": {"name": "ann"}, "password": "hush"})", {.calls = 1});
+  run_load(R"({"owner": {"name": "ann"}, "password": "hush"})", {.calls = 1});
   const auto first = items.next().wait();
   const auto results = first->getCall().getResults().getAs<vault::Vault::OpenResults>();
   CHECK(results.getName() == "ann");
   CHECK_FALSE(results.hasToken());
   CHECK_FALSE(first->getCall().getParams().getAs<vault::Vault::OpenParams>().hasPassword());
 
-  drive(R"({"owner": {"name": ")" + std::string(300'000, 'a') + "\"}}", {.calls = 1});
+  run_load(R"({"owner": {"name": ")" + std::string(300'000, 'a') + "\"}}", {.calls = 1});
   const auto second = items.next().wait();
   CHECK(second->isMissed());
 }
 
 TEST_CASE_FIXTURE(vault_fixture, "no call waits for whoever does not read its recording") {
   auto items = record("test.Vault");
-  const auto found = drive(R"({"owner": {"name": ")" + std::string(200'000, 'a') + "\"}}", {.calls = 100});
+  const auto found = run_load(R"({"owner": {"name": ")" + std::string(200'000, 'a') + "\"}}", {.calls = 100});
   CHECK(found.all.errors == 0);
   std::uint64_t kept = 0, missed = 0;
   while (kept + missed < 100) {

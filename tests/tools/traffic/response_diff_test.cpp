@@ -15,7 +15,7 @@ std::string between_owners(const std::string& was, const std::string& is,
   const vault::params before("{\"owner\": " + was + "}"), now("{\"owner\": " + is + "}");
   std::string text;
   for (const auto& each :
-       troupe::traffic::differences(before.filled.asReader(), now.filled.asReader(), ignored))
+       troupe::traffic::diff_responses(before.filled.asReader(), now.filled.asReader(), ignored))
     text += each.path + ": " + each.was + " -> " + each.is + ";";
   return text;
 }

@@ -19,8 +19,8 @@ TEST_CASE("a quantile is never too low, and at most 0.4% too high") {
 }
 
 TEST_CASE("an expectation says how it was missed") {
-  traffic::tally counted;
-  const auto missed = [&](const char* text) { return traffic::parse_expectation(text).value()(counted, 1s); };
+  traffic::call_stats counted;
+  const auto missed = [&](const char* text) { return traffic::parse_threshold(text).value()(counted, 1s); };
   CHECK(missed("errors=0") == "no call was counted, expected errors=0");
   counted.add(code::internal, 1us);
   CHECK(missed("p99=2ms") == "no call has succeeded, expected p99=2ms");
@@ -32,5 +32,5 @@ TEST_CASE("an expectation says how it was missed") {
   CHECK(missed("errors=1.5%") == "2 of 100 calls have failed, expected errors=1.5%");
   CHECK(missed("rate=99") == "98 calls a second have succeeded, expected rate=99");
   for (const auto* none : {"", "p99", "p99=2", "p98=2ms", "errors=", "errors=-1", "errors=nan", "rate=5%"})
-    CHECK_FALSE(traffic::parse_expectation(none));
+    CHECK_FALSE(traffic::parse_threshold(none));
 }

@@ -39,7 +39,7 @@ json count_actors(const connection& to, const actors_options& wanted) {
   json nodes = json::array(), busiest = json::array(), largest = json::array();
   std::vector<membership::member> keeping;
   const auto replicas = to.serving(wanted.service);
-  const auto counted = ask_all(
+  const auto counted = fan_out(
       replicas, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (!counted[i]) {
@@ -53,7 +53,7 @@ json count_actors(const connection& to, const actors_options& wanted) {
       keeping.push_back(replicas[i]);
     }
   }
-  const auto ranked = ask_all(keeping, [&](const auto& one) {
+  const auto ranked = fan_out(keeping, [&](const auto& one) {
     return to.admin().actors(wanted.service, static_cast<std::uint8_t>(wanted.most)).on(one.self.node);
   });
   for (std::size_t i = 0; i < keeping.size(); ++i) {
@@ -112,13 +112,13 @@ void show_actors(const common_options& common, const actors_options& wanted) {
 
 }  // namespace
 
-void add_actors_verb(command_line& to) {
+void add_actors_command(command_line& to) {
   const auto wanted = std::make_shared<actors_options>();
-  auto* verb = to.verb("actors", "Shows how many virtual actors live where, the busiest, and the largest.",
+  auto* command = to.add_command("actors", "Shows how many virtual actors live where, the busiest, and the largest.",
                        "  troupe actors bank.Account\n",
                        [&common = to.common, wanted] { show_actors(common, *wanted); });
-  verb->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
-  verb->add_option("--most", wanted->most, "of the busiest, and of the largest")
+  command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
+  command->add_option("--most", wanted->most, "of the busiest, and of the largest")
       ->check(CLI::Range(1, 255))
       ->capture_default_str();
 }

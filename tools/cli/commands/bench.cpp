@@ -42,15 +42,15 @@ traffic::plan bench_plan(const bench_options& wanted) {
 }
 
 void bench(const common_options& common, const bench_options& wanted) {
-  if (wanted.lasts == 0ns) throw stopped(misused, "--for is more than 0s");
+  if (wanted.lasts == 0ns) throw stopped(usage_error, "--for is more than 0s");
   const auto text = params_text(wanted.json);
   connection to(common);
   const auto named = to.target_of(wanted.method);
   const auto interface = to.describe(named.service);
   const auto& method = find_method(interface, named.method);
   if (method.item || method.sent)
-    throw stopped(misused, wanted.method + " has a stream: bench times calls that have one answer");
-  auto params = take(traffic::params_template::parse(method, text, content_of), misused);
+    throw stopped(usage_error, wanted.method + " has a stream: bench times calls that have one answer");
+  auto params = take(traffic::params_template::parse(method, text, content_of), usage_error);
 
   random_source random(wanted.seed);
   auto plan = bench_plan(wanted);
@@ -69,9 +69,9 @@ void bench(const common_options& common, const bench_options& wanted) {
 
 }  // namespace
 
-void add_bench_verb(command_line& to) {
+void add_bench_command(command_line& to) {
   const auto wanted = std::make_shared<bench_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "bench", "Puts a load on a method: calls a second, times and errors, by replica.",
       "  troupe bench shop.Cart.get '{\"user\": \"user{1..1000}\"}' --rate 5000    how long calls take\n"
       "  troupe bench shop.Cart.get '{\"user\": \"ann\"}' --in-flight 64           how many it takes\n"
@@ -79,22 +79,22 @@ void add_bench_verb(command_line& to) {
       "\nWithout --rate or --in-flight one call follows the other. The calls are real, and change what they "
       "change.\n",
       [&common = to.common, wanted] { bench(common, *wanted); });
-  verb->add_option("SERVICE.METHOD", wanted->method, "as troupe services and troupe describe show them")
+  command->add_option("SERVICE.METHOD", wanted->method, "as troupe services and troupe describe show them")
       ->required();
-  verb->add_option("JSON", wanted->json,
+  command->add_option("JSON", wanted->json,
                    "the parameters, or @FILE; each call draws a number for each {LOW..HIGH}");
-  auto* const rate = verb->add_option("--rate", wanted->rate,
+  auto* const rate = command->add_option("--rate", wanted->rate,
                                       "an open loop: calls a second, each timed from when it was due")
                          ->check(number_between("0.01", "1000000"));
-  verb->add_flag("--poisson", wanted->poisson, "at random times, as many users call; else evenly")
+  command->add_flag("--poisson", wanted->poisson, "at random times, as many users call; else evenly")
       ->needs(rate);
-  auto* const lasts = add_duration(verb, "--for", wanted->lasts, "how long to go on; 10s unless said");
-  verb->add_option("--calls", wanted->calls, "so many instead")
+  auto* const lasts = add_duration(command, "--for", wanted->lasts, "how long to go on; 10s unless said");
+  command->add_option("--calls", wanted->calls, "so many instead")
       ->check(CLI::Range(1, 1'000'000'000))
       ->excludes(lasts);
-  add_duration(verb, "--warm-up", wanted->warm_up, "before that, calls that are not counted");
-  verb->add_option("--seed", wanted->seed, "of what is drawn")->capture_default_str();
-  add_load_options(verb, wanted->load)->excludes(rate);
+  add_duration(command, "--warm-up", wanted->warm_up, "before that, calls that are not counted");
+  command->add_option("--seed", wanted->seed, "of what is drawn")->capture_default_str();
+  add_load_options(command, wanted->load)->excludes(rate);
 }
 
 }  // namespace troupe::command

@@ -33,7 +33,7 @@ struct call_options {
 
 reflection::interface_view declared_in_file(const call_options& options, const std::string& service) {
   const idl_check::schema_source source{.import_folders = {options.imports.begin(), options.imports.end()}};
-  auto read = take(idl_check::read_release({options.idl}, source), misused);
+  auto read = take(idl_check::read_release({options.idl}, source), usage_error);
   std::vector<std::string> names;
   for (auto& one : read.services) {
     if (one.service() == service) return std::move(one);
@@ -71,7 +71,7 @@ void send_lines(const reflection::method_view& method, Stream& to) {
     capnp::MallocMessageBuilder message;
     const auto item = message.getRoot<capnp::AnyPointer>();
     if (const auto filled = reflection::fill_item(line, *method.sent, item, content_of); !filled)
-      throw stopped(misused, filled.error().text);
+      throw stopped(usage_error, filled.error().text);
     if (!to.send(item.asReader()).wait()) return;
   }
 }
@@ -126,7 +126,7 @@ void call_with_streams(const reflection::dynamic_client& by, const reflection::m
 void call(const common_options& common, const call_options& options) {
   const auto dot = options.method.rfind('.');
   if (dot == std::string::npos || dot == 0 || dot + 1 == options.method.size())
-    throw stopped(misused, "'" + options.method + "' is not SERVICE.METHOD, such as shop.Cart.get");
+    throw stopped(usage_error, "'" + options.method + "' is not SERVICE.METHOD, such as shop.Cart.get");
   const auto text = options.json == "-" ? std::string(std::istreambuf_iterator<char>(std::cin), {})
                                         : params_text(options.json);
 
@@ -136,19 +136,19 @@ void call(const common_options& common, const call_options& options) {
   const auto interface = options.idl.empty() ? to.describe(service) : declared_in_file(options, service);
   const auto& method = find_method(interface, options.method.substr(dot + 1));
   if (method.sent && options.json == "-")
-    throw stopped(misused,
+    throw stopped(usage_error,
                   "stdin has the items of " + options.method + ": say its parameters as JSON, or @FILE");
   capnp::MallocMessageBuilder message;
   auto params = message.initRoot<capnp::DynamicStruct>(method.params);
   if (const auto filled = fill_params(method, text, params, content_of); !filled)
-    throw stopped(misused, filled.error().text);
+    throw stopped(usage_error, filled.error().text);
 
   const auto as_said = [&](auto made) {
     for (const auto& [key, value] : options.metadata) made = std::move(made).with(key, value);
     return options.timeout > duration::zero() ? std::move(made).within(options.timeout) : std::move(made);
   };
   if (method.item || method.sent) {
-    if (options.all) throw stopped(misused, options.method + " has a stream: ask one replica, --node");
+    if (options.all) throw stopped(usage_error, options.method + " has a stream: ask one replica, --node");
     return call_with_streams(to.observer().reflective(), method, params.asReader(), [&](auto made) {
       return options.on.empty() ? as_said(std::move(made))
                                 : as_said(std::move(made)).on(to.require(options.on));
@@ -160,7 +160,7 @@ void call(const common_options& common, const call_options& options) {
   };
   if (options.all) {
     const auto asked = to.serving(interface.service());
-    const auto told = ask_all(asked, [&](const auto& one) { return start().on(one.self.node); });
+    const auto told = fan_out(asked, [&](const auto& one) { return start().on(one.self.node); });
     return print_answers(common, asked, told, text_of);
   }
   const auto reply = need(options.on.empty() ? start().wait() : start().on(to.require(options.on)).wait());
@@ -169,10 +169,10 @@ void call(const common_options& common, const call_options& options) {
 
 }  // namespace
 
-void add_call_verb(command_line& to) {
+void add_call_command(command_line& to) {
   const auto options = std::make_shared<call_options>();
-  auto* verb =
-      to.verb("call", "Calls a method: JSON in, JSON out.",
+  auto* command =
+      to.add_command("call", "Calls a method: JSON in, JSON out.",
               "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n"
               "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
               "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n"
@@ -184,21 +184,21 @@ void add_call_verb(command_line& to) {
               "base64; in the question also a\n"
               "list of bytes, or \"@FILE\". troupe describe SERVICE.METHOD shows JSON to begin from.\n",
               [&common = to.common, options] { call(common, *options); });
-  verb->add_option("SERVICE.METHOD", options->method, "as troupe services and troupe describe show them")
+  command->add_option("SERVICE.METHOD", options->method, "as troupe services and troupe describe show them")
       ->required();
-  verb->add_option("JSON", options->json,
+  command->add_option("JSON", options->json,
                    "the parameters; @FILE reads them from a file, - from stdin; absent means {}");
-  auto* const on = verb->add_option("--node", options->on, "only this node may answer")->type_name("NODE");
-  verb->add_flag("--all", options->all, "every replica is asked, once each")->excludes(on);
+  auto* const on = command->add_option("--node", options->on, "only this node may answer")->type_name("NODE");
+  command->add_flag("--all", options->all, "every replica is asked, once each")->excludes(on);
   auto* const by_file =
-      verb->add_option("--idl", options->idl, "the schema, instead of the one that a node tells")
+      command->add_option("--idl", options->idl, "the schema, instead of the one that a node tells")
           ->type_name("FILE");
-  verb->add_option("-I,--import-path", options->imports, "where its import \"/...\" is searched")
+  command->add_option("-I,--import-path", options->imports, "where its import \"/...\" is searched")
       ->type_name("FOLDER")
       ->allow_extra_args(false)
       ->needs(by_file);
-  add_metadata_option(verb, options->metadata);
-  add_duration(verb, "--timeout", options->timeout, "for the whole call, attempts included");
+  add_metadata_option(command, options->metadata);
+  add_duration(command, "--timeout", options->timeout, "for the whole call, attempts included");
 }
 
 }  // namespace troupe::command

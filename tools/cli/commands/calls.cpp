@@ -33,7 +33,7 @@ void calls(const common_options& common, const calls_options& wanted) {
   std::vector<response<admin::Admin::CallsResults>> answers;  // keep what the readers look at
   std::vector<listed> all;
   const auto asked = to.answering(wanted.node);
-  auto told = ask_all(asked, [&](const auto& one) {
+  auto told = fan_out(asked, [&](const auto& one) {
     return to.admin().calls(wanted.service, wanted.most).on(one.self.node).within(ask_within);
   });
   stop_if_all_denied(told);
@@ -75,15 +75,15 @@ void calls(const common_options& common, const calls_options& wanted) {
 
 }  // namespace
 
-void add_calls_verb(command_line& to) {
+void add_calls_command(command_line& to) {
   const auto listed = std::make_shared<calls_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "calls", "Lists recent calls that failed, were repeated, declined or slow, and a sample of the others.",
       "  troupe calls\n  troupe calls shop.Cart --node web-1 --most 50\n",
       [&common = to.common, listed] { calls(common, *listed); });
-  verb->add_option("SERVICE", listed->service, "only calls to it");
-  verb->add_option("--node", listed->node, "only calls that this one made")->type_name("NODE");
-  verb->add_option("--most", listed->most, "how many")->check(CLI::Range(1, 1000))->type_name("N");
+  command->add_option("SERVICE", listed->service, "only calls to it");
+  command->add_option("--node", listed->node, "only calls that this one made")->type_name("NODE");
+  command->add_option("--most", listed->most, "how many")->check(CLI::Range(1, 1000))->type_name("N");
 }
 
 }  // namespace troupe::command

@@ -21,7 +21,7 @@ struct can_options {
 void can(const common_options& common, const can_options& wanted) {
   const auto dot = wanted.method.rfind('.');
   if (dot == std::string::npos || dot == 0)
-    throw stopped(misused, "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
+    throw stopped(usage_error, "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
   const auto service = wanted.method.substr(0, dot);
   const auto who = wanted.who.find(':') == std::string::npos && wanted.who != principal_kind::anonymous
                        ? "node:" + wanted.who
@@ -30,7 +30,7 @@ void can(const common_options& common, const can_options& wanted) {
       kind != principal_kind::node && kind != principal_kind::client && kind != principal_kind::person &&
       who != principal_kind::anonymous)
     throw stopped(
-        misused,
+        usage_error,
         "'" + who + "' is not a principal; write node:NAME, client:NAME, operator:NAME or anonymous");
   const connection to(common);
   // All replicas should have the same rules; each that has not is worth a line.
@@ -69,14 +69,14 @@ void can(const common_options& common, const can_options& wanted) {
 
 }  // namespace
 
-void add_can_verb(command_line& to) {
+void add_can_command(command_line& to) {
   const auto wanted = std::make_shared<can_options>();
-  auto* verb = to.verb("can", "Says whether WHO may call a method, and by which rule, without calling it.",
+  auto* command = to.add_command("can", "Says whether WHO may call a method, and by which rule, without calling it.",
                        "  troupe can cart-1 shop.Payment.charge\n"
                        "  troupe can operator:ann troupe.Admin.drain\n",
                        [&common = to.common, wanted] { can(common, *wanted); });
-  verb->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")->required();
-  verb->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
+  command->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")->required();
+  command->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
 }
 
 }  // namespace troupe::command

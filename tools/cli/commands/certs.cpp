@@ -35,14 +35,14 @@ duration lasting(const certs_options& wanted, double usual_days) {
 }
 
 const std::string& only_word(const certs_options& wanted, const char* what) {
-  if (wanted.words.size() != 1) throw stopped(misused, "troupe certs " + wanted.action + " takes " + what);
+  if (wanted.words.size() != 1) throw stopped(usage_error, "troupe certs " + wanted.action + " takes " + what);
   return wanted.words.front();
 }
 
 void init(const common_options& common, const certs_options& wanted) {
   const auto& cluster = only_word(wanted, "the cluster's name");
   if (!is_name(cluster, cluster_name_bytes_max))
-    throw stopped(misused,
+    throw stopped(usage_error,
                   "'" + cluster + "' is no name of a cluster: 1 to 64 of " + std::string(name_characters));
   const auto file = wanted.file.empty() ? authority_file : wanted.file;
   if (std::filesystem::exists(file))
@@ -76,7 +76,7 @@ void keep_others(const std::string& file, const principal& who) {
 void issue(const common_options& common, const certs_options& wanted) {
   const auto& name = only_word(wanted, "a name");
   if (!is_name(name, node_name_bytes_max))
-    throw stopped(misused, "'" + name + "' is no name: of " + std::string(name_characters));
+    throw stopped(usage_error, "'" + name + "' is no name: of " + std::string(name_characters));
   auto authority = take(security::read_private_file("the authority", wanted.authority));
   const principal who{cluster_of(authority, wanted.authority), wanted.kind, name};
   constexpr double usual_days = 90;
@@ -99,7 +99,7 @@ void issue(const common_options& common, const certs_options& wanted) {
 
 /// `check`: the same, and the exit code tells whether all of them count.
 void show(const common_options& common, const certs_options& wanted) {
-  if (wanted.words.empty()) throw stopped(misused, "troupe certs " + wanted.action + " takes files");
+  if (wanted.words.empty()) throw stopped(usage_error, "troupe certs " + wanted.action + " takes files");
   table shown({{"FILE"}, {"WHO"}, {"ENDS IN", align::right}, {"BELIEVES", align::right}, {"COUNTS"}});
   json all = json::array();
   bool sound = true;
@@ -147,10 +147,10 @@ void certs(const common_options& common, const certs_options& wanted) {
 
 }  // namespace
 
-void add_certs_verb(command_line& to) {
+void add_certs_command(command_line& to) {
   const auto wanted = std::make_shared<certs_options>();
-  auto* verb =
-      to.verb("certs", "Makes certificates, which say on every link who a node is, and looks at them.",
+  auto* command =
+      to.add_command("certs", "Makes certificates, which say on every link who a node is, and looks at them.",
               "  troupe certs init shop               an authority for cluster shop: authority.pem\n"
               "  troupe certs issue cart-1            what node cart-1 shows: cart-1.pem\n"
               "  shop_cart --certificate cart-1.pem --keyring cluster.key\n"
@@ -160,19 +160,19 @@ void add_certs_verb(command_line& to) {
               "\nA node reads its file again when it changes: issue a new one into the same file, and no "
               "link is lost.\nfuller: framework/docs/security.md\n",
               [&common = to.common, wanted] { certs(common, *wanted); });
-  verb->add_option("ACTION", wanted->action, "init, issue, show or check")
+  command->add_option("ACTION", wanted->action, "init, issue, show or check")
       ->required()
       ->check(CLI::IsMember({"init", "issue", "show", "check"}));
-  verb->add_option("WHAT", wanted->words, "init: the cluster's name; issue: a NAME; show, check: FILES");
-  verb->add_option("--kind", wanted->kind, "issue: whom it is for (node)")
+  command->add_option("WHAT", wanted->words, "init: the cluster's name; issue: a NAME; show, check: FILES");
+  command->add_option("--kind", wanted->kind, "issue: whom it is for (node)")
       ->check(CLI::IsMember({"node", "client", "operator"}));
-  verb->add_option("--days", wanted->days, "how long it counts: 3650 for an authority, else 90")
+  command->add_option("--days", wanted->days, "how long it counts: 3650 for an authority, else 90")
       ->check(CLI::Range(1e-6, days_max));
-  verb->add_option("--authority", wanted->authority, "issue: who signs it (authority.pem)")
+  command->add_option("--authority", wanted->authority, "issue: who signs it (authority.pem)")
       ->type_name("FILE");
-  verb->add_option("--believe", wanted->believed, "issue: authorities that are believed as well")
+  command->add_option("--believe", wanted->believed, "issue: authorities that are believed as well")
       ->type_name("FILE");
-  verb->add_option("--to", wanted->file, "where it is written (authority.pem, NAME.pem)")->type_name("FILE");
+  command->add_option("--to", wanted->file, "where it is written (authority.pem, NAME.pem)")->type_name("FILE");
 }
 
 }  // namespace troupe::command

@@ -1,6 +1,6 @@
 // chaos: does to a cluster what a plan says, under load, and judges by what its callers noticed.
 //
-// A step is this command, run once more: what a verb can do, a plan can. Each step has a load of its own, so
+// A step is this command, run once more: what a subcommand can do, a plan can. Each step has a load of its own, so
 // a call counts for the step in which it was due, however late it ends.
 #include <cstdio>
 #include <filesystem>
@@ -26,7 +26,7 @@ struct chaos_run {
   std::vector<std::string> objections;                    // none: it has passed
 };
 
-/// On the cluster that `common` means. Errors: of run_errand, with the step's line.
+/// On the cluster that `common` means. Errors: of run_subprocess, with the step's line.
 result<void> take_step(const common_options& common, const chaos_step& step, const until_interrupted& until) {
   if (step.words.empty()) return {};
   if (common.format == format::table) std::fprintf(stderr, "troupe %s\n", printable(step.line).c_str());
@@ -39,7 +39,7 @@ result<void> take_step(const common_options& common, const chaos_step& step, con
                                       {"--certificate-authority=", common.certificate_authority}})
     if (!value.empty()) words.insert(words.begin(), option + value);
   const auto end = runtime::now() + step.timeout;
-  const auto ran = run_errand(std::filesystem::read_symlink("/proc/self/exe"), words,
+  const auto ran = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), words,
                               [&] { return until.goes_on() && runtime::now() < end; });
   if (ran) return {};
   const auto why = runtime::now() < end ? ran.error().text
@@ -47,7 +47,7 @@ result<void> take_step(const common_options& common, const chaos_step& step, con
   return error{ran.error().code, step.line + ": " + why};
 }
 
-chaos_run play_plan(const common_options& common, const chaos_plan& plan, trickle& calls) {
+chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_load& calls) {
   chaos_run played;
   outlive_terminal();
   const until_interrupted until(duration::max());
@@ -99,12 +99,12 @@ void judge_plan(const common_options& common, const chaos_plan& plan, chaos_run 
                      {"p50Micros", to_micros(seen.p50)},
                      {"p99Micros", to_micros(seen.p99)}});
   }
-  const auto tally = std::to_string(errors) + " of " + std::to_string(calls) + " calls failed";
+  const auto failure_count = std::to_string(errors) + " of " + std::to_string(calls) + " calls failed";
   if (errors > plan.errors_max)
-    objections.push_back(tally + ", and " + std::to_string(plan.errors_max) + " may" + first_error);
+    objections.push_back(failure_count + ", and " + std::to_string(plan.errors_max) + " may" + first_error);
   if (errors == calls) objections.emplace_back("no call was answered");
   if (common.format == format::table) rows.print();
-  print_outcome(common, (objections.empty() ? "PASSED: " : "FAILED: ") + tally,
+  print_outcome(common, (objections.empty() ? "PASSED: " : "FAILED: ") + failure_count,
                 {{"passed", objections.empty()},
                  {"calls", calls},
                  {"errors", errors},
@@ -116,16 +116,16 @@ void judge_plan(const common_options& common, const chaos_plan& plan, chaos_run 
 void chaos(const common_options& common, const std::string& path) {
   const auto plan = read_chaos_plan(path);
   connection to(common);
-  trickle calls(to);
+  canary_load calls(to);
   for (const auto& [method, params] : plan.calls) calls.add(method, params);
-  judge_plan(common, plan, play_plan(common, plan, calls));
+  judge_plan(common, plan, run_plan(common, plan, calls));
 }
 
 }  // namespace
 
-void add_chaos_verb(command_line& to) {
+void add_chaos_command(command_line& to) {
   const auto path = std::make_shared<std::string>();
-  to.verb("chaos", "Harms a cluster as a plan says, under load, and judges by what callers noticed.",
+  to.add_command("chaos", "Harms a cluster as a plan says, under load, and judges by what callers noticed.",
           R"(  troupe chaos plan.toml
 
 A plan:

@@ -1,4 +1,4 @@
-// completion: what the tab key offers. A shell's script knows nothing: it hands the line to this verb, and
+// completion: what the tab key offers. A shell's script knows nothing: it hands the line to this subcommand, and
 // offers files where nothing comes back.
 #include <cstdio>
 #include <map>
@@ -32,7 +32,7 @@ using completions = std::map<std::string, std::string>;
 /// Where some words have led in the grammar.
 class typed_line {
  public:
-  explicit typed_line(const CLI::App& command) : verb_(&command) {}
+  explicit typed_line(const CLI::App& command) : command_(&command) {}
 
   void take(const std::string& word) {
     if (std::exchange(open_, nullptr) != nullptr) return;
@@ -42,7 +42,7 @@ class typed_line {
       return;
     }
     ++placed_;
-    for (const auto* const below : shown_verbs(*verb_))
+    for (const auto* const below : shown_commands(*command_))
       if (below->check_name(word)) *this = typed_line(*below);
   }
 
@@ -56,11 +56,11 @@ class typed_line {
       return all;
     }
     int place = placed_;
-    for (const auto* const option : shown_options(*verb_)) {
+    for (const auto* const option : shown_options(*command_)) {
       if (option->get_positional()) place -= option->get_items_expected_max();
       if (place < 0) return values_of(*option);
     }
-    for (const auto* const below : shown_verbs(*verb_))
+    for (const auto* const below : shown_commands(*command_))
       all.emplace(below->get_name(), below->get_description());
     return all;
   }
@@ -68,7 +68,7 @@ class typed_line {
  private:
   std::vector<const CLI::Option*> named_options() const {
     std::vector<const CLI::Option*> all;
-    for (const auto* of = verb_; of != nullptr; of = of->get_fallthrough() ? of->get_parent() : nullptr)
+    for (const auto* of = command_; of != nullptr; of = of->get_fallthrough() ? of->get_parent() : nullptr)
       for (const auto* const option : shown_options(*of))
         if (option->nonpositional()) all.push_back(option);
     return all;
@@ -86,9 +86,9 @@ class typed_line {
     return all;
   }
 
-  const CLI::App* verb_;
+  const CLI::App* command_;
   const CLI::Option* open_ = nullptr;  // waits for its value
-  int placed_ = 0;                     // words behind the verb that are no options
+  int placed_ = 0;                     // words behind the subcommand that are no options
 };
 
 void print_completions(const CLI::App& command, const std::string& line) {
@@ -104,11 +104,11 @@ void print_completions(const CLI::App& command, const std::string& line) {
 
 }  // namespace
 
-void add_completion_verb(command_line& to) {
+void add_completion_command(command_line& to) {
   const auto shell = std::make_shared<std::string>("bash");
   const auto line = std::make_shared<std::string>();
-  auto* verb =
-      to.verb("completion", "Prints what makes a shell complete verbs, options and the names of nodes.",
+  auto* command =
+      to.add_command("completion", "Prints what makes a shell complete verbs, options and the names of nodes.",
               "  source <(troupe completion bash)\n"
               "  troupe completion zsh >$fpath[1]/_troupe\n"
               "  troupe completion fish | source\n",
@@ -116,8 +116,8 @@ void add_completion_verb(command_line& to) {
                 if (!line->empty()) return print_completions(app, *line);
                 std::fputs(completion_scripts.at(*shell), stdout);
               });
-  verb->add_option("SHELL", *shell, "bash unless said")->check(CLI::IsMember(completion_scripts));
-  verb->add_option("--line", *line, "print how this line may go on: what the scripts ask");
+  command->add_option("SHELL", *shell, "bash unless said")->check(CLI::IsMember(completion_scripts));
+  command->add_option("--line", *line, "print how this line may go on: what the scripts ask");
 }
 
 }  // namespace troupe::command

@@ -112,9 +112,9 @@ void describe(const common_options& common, const std::string& what) {
 
 }  // namespace
 
-void add_describe_verb(command_line& to) {
+void add_describe_command(command_line& to) {
   const auto service = std::make_shared<std::string>();
-  to.verb("describe", "Shows the methods of a service, with parameters and what their author declared.",
+  to.add_command("describe", "Shows the methods of a service, with parameters and what their author declared.",
           "  troupe describe shop.Cart\n  troupe describe shop.Cart.add     one method, and a call to begin "
           "from\n",
           [&common = to.common, service] { describe(common, *service); })

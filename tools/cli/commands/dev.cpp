@@ -27,7 +27,7 @@ namespace fs = std::filesystem;
 using json = nlohmann::ordered_json;
 
 constexpr duration sources_every = 200ms;
-constexpr double trickle_per_second = 100;
+constexpr double canary_per_second = 100;
 
 /// $0 is this command. The project is built with the Troupe that it is of: installed around it, or, where it
 /// still lies in its own build, installed for this project alone.
@@ -128,7 +128,7 @@ class dev_loop {
     try {
       tell("building", "building");
       const auto begun = runtime::now();
-      take(run_errand("/bin/sh", {"-c", options_.build, command_}, [this] { return until_.goes_on(); }));
+      take(run_subprocess("/bin/sh", {"-c", options_.build, command_}, [this] { return until_.goes_on(); }));
       const auto built = "built in " + fixed(to_seconds(runtime::now() - begun), 1) + " s, ";
       const auto file = take(local::read_cluster_file("."));
       if (here_ && file == file_)
@@ -152,7 +152,7 @@ class dev_loop {
     const auto names = nodes_to_restart(*here_);
     if (names.empty()) return tell("unchanged", built + "no program has changed");
     std::optional<connection> to;
-    std::optional<trickle> calls;
+    std::optional<canary_load> calls;
     try {
       calls.emplace(to.emplace(common_options{.cluster = here_->name()}));
       for (const auto& [method, params] : options_.calls) calls->add(method, params);
@@ -161,7 +161,7 @@ class dev_loop {
       // The new programs may be what mends it.
       tell("warning", std::string("not all calls can be made: ") + problem.what());
     }
-    const auto under_way = calls ? calls->start(trickle_per_second) : nullptr;
+    const auto under_way = calls ? calls->start(canary_per_second) : nullptr;
     for (const auto& name : names) {
       if (!until_.goes_on()) return;
       (void)take(here_->restart(name));
@@ -210,7 +210,7 @@ class dev_loop {
 
 void develop(const common_options& common, const dev_options& options) {
   if (!common.address.empty())
-    throw stopped(misused, "dev starts processes on this machine: leave --address out");
+    throw stopped(usage_error, "dev starts processes on this machine: leave --address out");
   if (!fs::exists(fs::path(options.folder) / "cluster.toml"))
     throw stopped(not_started, "there is no cluster.toml in '" + options.folder +
                                    "': name a project's folder, or make one with troupe new NAME");
@@ -221,21 +221,21 @@ void develop(const common_options& common, const dev_options& options) {
 
 }  // namespace
 
-void add_dev_verb(command_line& to) {
+void add_dev_command(command_line& to) {
   const auto options = std::make_shared<dev_options>();
-  auto* verb = to.verb("dev", "Builds and starts a project; restarts what changes, one by one, under calls.",
+  auto* command = to.add_command("dev", "Builds and starts a project; restarts what changes, one by one, under calls.",
                        "  troupe dev\n"
                        "  troupe dev --build 'cmake --build build --target cart'\n"
                        "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
                        [&common = to.common, options] { develop(common, *options); });
-  verb->add_option("FOLDER", options->folder, "with a cluster.toml and the sources; without, this one");
-  verb->add_option("--build", options->build, "what builds it; without, CMake, into build")
+  command->add_option("FOLDER", options->folder, "with a cluster.toml and the sources; without, this one");
+  command->add_option("--build", options->build, "what builds it; without, CMake, into build")
       ->type_name("COMMAND");
-  verb->add_option("--call", options->calls,
+  command->add_option("--call", options->calls,
                    "made during restarts; without, readOnly methods without parameters")
       ->type_name("SERVICE.METHOD JSON")
       ->allow_extra_args(false);
-  add_start_options(verb, options->start);
+  add_start_options(command, options->start);
 }
 
 }  // namespace troupe::command

@@ -123,16 +123,16 @@ void show_docs(const common_options& common, const std::vector<std::string>& wor
 
 }  // namespace
 
-void add_docs_verb(command_line& to) {
+void add_docs_command(command_line& to) {
   const auto words = std::make_shared<std::vector<std::string>>();
-  auto* verb =
-      to.verb("docs", "Finds and prints pages of the documentation, without a network.",
+  auto* command =
+      to.add_command("docs", "Finds and prints pages of the documentation, without a network.",
               "  troupe docs                             the pages\n"
               "  troupe docs tutorial | less             one of them\n"
               "  troupe docs stolen key                  the sections that have these words, the best first\n"
               "  troupe docs 'security#changing-keys'    one of these\n",
               [&common = to.common, words] { show_docs(common, *words); });
-  verb->add_option("WORD", *words, "a page, a section, or what to look for");
+  command->add_option("WORD", *words, "a page, a section, or what to look for");
 }
 
 }  // namespace troupe::command

@@ -25,13 +25,13 @@ void down(const common_options& common, duration limit) {
 
 }  // namespace
 
-void add_down_verb(command_line& to) {
+void add_down_command(command_line& to) {
   const auto limit = std::make_shared<duration>(local::stop_limit);
-  auto* verb =
-      to.verb("down", "Ends the cluster: its nodes drain and leave; nothing is left behind.",
+  auto* command =
+      to.add_command("down", "Ends the cluster: its nodes drain and leave; nothing is left behind.",
               "  troupe down\n  troupe down --timeout 1s       kill after a second what has not ended\n",
               [&common = to.common, limit] { down(common, *limit); });
-  add_duration(verb, "--timeout", *limit, "when to kill what has not ended (15s)");
+  add_duration(command, "--timeout", *limit, "when to kill what has not ended (15s)");
 }
 
 }  // namespace troupe::command

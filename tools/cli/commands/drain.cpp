@@ -19,14 +19,14 @@ void drain(const common_options& common, const std::string& node, const std::str
 
 }  // namespace
 
-void add_drain_verb(command_line& to) {
+void add_drain_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
   const auto why = std::make_shared<std::string>("troupe drain");
-  auto* verb = to.verb("drain", "Lets a node finish what it has, take nothing new, leave and end.",
+  auto* command = to.add_command("drain", "Lets a node finish what it has, take nothing new, leave and end.",
                        "  troupe drain cart-2\n  troupe drain cart-2 --why 'new kernel'\n",
                        [&common = to.common, node, why] { drain(common, *node, *why); });
-  verb->add_option("NODE,--node", *node, "as troupe members shows it")->required();
-  verb->add_option("--why", *why, "for the node's log")->type_name("TEXT");
+  command->add_option("NODE,--node", *node, "as troupe members shows it")->required();
+  command->add_option("--why", *why, "for the node's log")->type_name("TEXT");
 }
 
 }  // namespace troupe::command

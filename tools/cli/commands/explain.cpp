@@ -81,11 +81,11 @@ class method_names {
   /// What leads a call with these parameters to a replica; nothing where they don't.
   std::optional<std::uint64_t> key_of(const std::string& method, const std::string& params) const {
     const auto* const called = described_ ? described_->find(method) : nullptr;
-    if (called == nullptr) throw stopped(misused, "parameters go with SERVICE.METHOD");
+    if (called == nullptr) throw stopped(usage_error, "parameters go with SERVICE.METHOD");
     capnp::MallocMessageBuilder message;
     auto filled = message.initRoot<capnp::DynamicStruct>(called->params);
     if (const auto done = reflection::fill_params(*called, params, filled); !done)
-      throw stopped(misused, done.error().text);
+      throw stopped(usage_error, done.error().text);
     return reflection::affinity_key(*called, filled.asReader());
   }
 
@@ -118,7 +118,7 @@ void print_candidates(admin::Explanation::Reader told) {
   auto terms = telling_terms(told);
   if (!scored) terms.clear();
   std::vector<column> columns{{"NODE"}};
-  std::vector<std::string> summands, troubles;
+  std::vector<std::string> summands, problems;
   for (const auto& [name, weight] : terms) {
     columns.push_back({name, align::right});
     summands.push_back(fixed(weight, 2) + " x " + name);
@@ -141,12 +141,12 @@ void print_candidates(admin::Explanation::Reader told) {
     row.emplace_back(std::to_string(candidate.getInFlight()));
     const auto state = text_of(candidate.getState()), brief = state.substr(0, state.find_first_of(":,"));
     row.emplace_back(brief, colour_of_state(state));
-    if (brief != state) troubles.push_back(text_of(candidate.getNode()) + " is " + state);
+    if (brief != state) problems.push_back(text_of(candidate.getNode()) + " is " + state);
     shown.add(std::move(row));
   }
   shown.print();
   if (!summands.empty()) print_line("SCORE = " + joined(summands, " + "));
-  for (const auto& each : troubles) print_line(each);
+  for (const auto& each : problems) print_line(each);
 }
 
 void print_view(const told_by& one, const method_names& names) {
@@ -231,7 +231,7 @@ std::vector<told_by> views_of(const connection& to, const explain_options& wante
   std::vector<told_by> all;
   std::string problem;
   const auto asked = to.answering(wanted.node);
-  auto told = ask_all(asked, [&](const auto& one) {
+  auto told = fan_out(asked, [&](const auto& one) {
     return to.admin()
         .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0), kind.interface_id,
                  kind.policy)
@@ -288,7 +288,7 @@ void explain_service(const common_options& common, const connection& to, explain
 void explain(const common_options& common, const explain_options& wanted) {
   const bool is_call = parse_call_name(wanted.what).has_value();
   if (is_call && !(wanted.method.empty() && wanted.params.empty() && wanted.why_not.empty()))
-    throw stopped(misused, "a call's name goes with --node alone: the rest is for a SERVICE");
+    throw stopped(usage_error, "a call's name goes with --node alone: the rest is for a SERVICE");
   const connection to(common);
   to.warn_if_insecure();
   return is_call ? explain_call(common, to, wanted.what, wanted.node) : explain_service(common, to, wanted);
@@ -296,9 +296,9 @@ void explain(const common_options& common, const explain_options& wanted) {
 
 }  // namespace
 
-void add_explain_verb(command_line& to) {
+void add_explain_command(command_line& to) {
   const auto wanted = std::make_shared<explain_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "explain", "Shows why a replica is chosen, term by term; or what became of a call.",
       "  troupe explain shop.Cart                       by every node that calls it\n"
       "  troupe explain shop.Cart.get --node web-1\n"
@@ -306,12 +306,12 @@ void add_explain_verb(command_line& to) {
       "without it\n"
       "  troupe explain 0f3c91d2a7b4e865-1000001        a call, as its error or troupe calls names it\n",
       [&common = to.common, wanted] { explain(common, *wanted); });
-  verb->add_option("SERVICE[.METHOD]|CALL", wanted->what, "as troupe services shows it, or as errors show it")
+  command->add_option("SERVICE[.METHOD]|CALL", wanted->what, "as troupe services shows it, or as errors show it")
       ->required();
-  verb->add_option("JSON", wanted->params, "parameters of a call that is not made");
-  verb->add_option("--why-not", wanted->why_not, "says why this node does not get it")->type_name("NODE");
-  verb->add_option("--method", wanted->method, "whose calls the scores are for")->type_name("METHOD");
-  verb->add_option("--node", wanted->node, "the only node whose router is asked")->type_name("NODE");
+  command->add_option("JSON", wanted->params, "parameters of a call that is not made");
+  command->add_option("--why-not", wanted->why_not, "says why this node does not get it")->type_name("NODE");
+  command->add_option("--method", wanted->method, "whose calls the scores are for")->type_name("METHOD");
+  command->add_option("--node", wanted->node, "the only node whose router is asked")->type_name("NODE");
 }
 
 }  // namespace troupe::command

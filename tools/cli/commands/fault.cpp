@@ -49,7 +49,7 @@ void fault_links(const common_options& common, const fault_options& wanted) {
 }
 
 void fault(const common_options& common, const fault_options& wanted) {
-  if (wanted.delay > std::chrono::minutes(1)) throw stopped(misused, "--delay is at most 1m");
+  if (wanted.delay > std::chrono::minutes(1)) throw stopped(usage_error, "--delay is at most 1m");
   if (wanted.service.empty()) return fault_links(common, wanted);
   connection to(common);
   (void)to.serving(wanted.service);  // else the end, with what there is
@@ -75,9 +75,9 @@ void fault(const common_options& common, const fault_options& wanted) {
 
 }  // namespace
 
-void add_fault_verb(command_line& to) {
+void add_fault_command(command_line& to) {
   const auto faulty = std::make_shared<fault_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "fault", "Makes a service, or the ways to a node, slow or failing; without options it ends that.",
       "  troupe fault cart-2 shop.Cart --delay 50ms\n"
       "  troupe fault cart-2 shop.Cart --refuse 20    unexecuted: callers go elsewhere\n"
@@ -86,23 +86,23 @@ void add_fault_verb(command_line& to) {
       "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n"
       "  troupe fault cart-2 --drop 100               it hears no member any more\n",
       [&common = to.common, faulty] { fault(common, *faulty); });
-  verb->add_option("NODE,--node", faulty->node, "as troupe members shows it")->required();
+  command->add_option("NODE,--node", faulty->node, "as troupe members shows it")->required();
   auto* const service =
-      verb->add_option("SERVICE", faulty->service, "as troupe services shows it; none: the ways to the node");
-  add_duration(verb, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
-  verb->add_option("--refuse", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
+      command->add_option("SERVICE", faulty->service, "as troupe services shows it; none: the ways to the node");
+  add_duration(command, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
+  command->add_option("--refuse", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->needs(service);
-  verb->add_option("--fail", faulty->fail_percent, "how many of 100 requests are answered with an error")
+  command->add_option("--fail", faulty->fail_percent, "how many of 100 requests are answered with an error")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->needs(service);
-  verb->add_option("--drop", faulty->drop_percent, "how many of 100 packets are lost; 100 cuts the way")
+  command->add_option("--drop", faulty->drop_percent, "how many of 100 packets are lost; 100 cuts the way")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->excludes(service);
-  verb->add_option("--from", faulty->from, "the members whose way it is: web-1, 'web-*'; all unless said")
+  command->add_option("--from", faulty->from, "the members whose way it is: web-1, 'web-*'; all unless said")
       ->type_name("NODE")
       ->excludes(service);
 }

@@ -44,13 +44,13 @@ void serve(const common_options& common, std::vector<std::string> words) {
 
 }  // namespace
 
-void add_gateway_verb(command_line& to) {
-  auto* verb = to.verb("gateway", "Answers HTTP for a cluster, until it is interrupted.", "", [] {});
-  verb->set_help_flag();
-  verb->fallthrough(false);
-  verb->prefix_command();
-  verb->callback([verb, chosen = &to.chosen, &common = to.common] {
-    *chosen = [&common, words = verb->remaining()] { serve(common, words); };
+void add_gateway_command(command_line& to) {
+  auto* command = to.add_command("gateway", "Answers HTTP for a cluster, until it is interrupted.", "", [] {});
+  command->set_help_flag();
+  command->fallthrough(false);
+  command->prefix_command();
+  command->callback([command, chosen = &to.chosen, &common = to.common] {
+    *chosen = [&common, words = command->remaining()] { serve(common, words); };
   });
 }
 

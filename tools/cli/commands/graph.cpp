@@ -46,7 +46,7 @@ using call_graph = std::map<edge, traffic>;
 std::map<std::pair<std::string, edge>, traffic> look_at_askers(const connection& to, bool says_missing) {
   std::map<std::pair<std::string, edge>, traffic> all;  // by node
   const auto asked = to.answering();
-  const auto told = ask_all(
+  const auto told = fan_out(
       asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
@@ -171,13 +171,13 @@ void show_graph(const common_options& common, duration how_long) {
 
 }  // namespace
 
-void add_graph_verb(command_line& to) {
+void add_graph_command(command_line& to) {
   const auto how_long = std::make_shared<duration>(std::chrono::seconds(1));
-  auto* verb =
-      to.verb("graph", "Shows which service calls which, how often and for how long, and the critical path.",
+  auto* command =
+      to.add_command("graph", "Shows which service calls which, how often and for how long, and the critical path.",
               "  troupe graph\n  troupe graph --for 10s -o json\n",
               [&common = to.common, how_long] { show_graph(common, *how_long); });
-  add_duration(verb, "--for", *how_long, "how long is counted (1s)");
+  add_duration(command, "--for", *how_long, "how long is counted (1s)");
 }
 
 }  // namespace troupe::command

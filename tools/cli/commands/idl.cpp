@@ -56,7 +56,7 @@ std::vector<found_change> against_files(const idl_options& wanted, const idl_che
                                ? idl_check::read_release_at(wanted.against[0].substr(git.size()),
                                                             schema_paths(wanted.files), source)
                                : idl_check::read_release(schema_paths(wanted.against), source),
-                           misused);
+                           usage_error);
   std::vector<found_change> all;
   for (auto& each : take(changes_between(before, after))) all.push_back({std::move(each)});
   return all;
@@ -86,7 +86,7 @@ bool against_replicas(const connection& to, const idl_check::release& one_servic
   auto asked = to.answering();
   std::erase_if(asked, [&](const auto& one) { return name_at(one).empty(); });
   const auto told =
-      ask_all(asked, [&](const auto& one) { return to.admin().describe(name_at(one)).on(one.self.node); });
+      fan_out(asked, [&](const auto& one) { return to.admin().describe(name_at(one)).on(one.self.node); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i])
       throw stopped(failed, asked[i].name + " does not tell what it runs: " + told[i].error().text);
@@ -145,9 +145,9 @@ std::vector<found_change> against_cluster(const common_options& common, idl_chec
 void check_idl(const common_options& common, idl_options wanted) {
   if (std::erase(wanted.against, "--running") > 0) wanted.running = true;  // --against --running
   if (wanted.running != wanted.against.empty())
-    throw stopped(misused, "idl check wants one of --against FILE, --against git:REV and --running");
+    throw stopped(usage_error, "idl check wants one of --against FILE, --against git:REV and --running");
   auto after = take(
-      idl_check::read_release(schema_paths(wanted.files), {schema_paths(wanted.import_folders)}), misused);
+      idl_check::read_release(schema_paths(wanted.files), {schema_paths(wanted.import_folders)}), usage_error);
   const auto found =
       wanted.running ? against_cluster(common, std::move(after)) : against_files(wanted, after);
   json all = json::array();
@@ -182,7 +182,7 @@ void check_idl(const common_options& common, idl_options wanted) {
 
 }  // namespace
 
-void add_idl_verb(command_line& to) {
+void add_idl_command(command_line& to) {
   const auto wanted = std::make_shared<idl_options>();
   const std::string examples =
       "  troupe idl check cart.capnp --against old/cart.capnp\n"
@@ -192,17 +192,17 @@ void add_idl_verb(command_line& to) {
   idl->require_subcommand(1);
   idl->footer("Examples:\n" + examples);
   command_line within{*idl, to.common, to.chosen};
-  auto* verb =
-      within.verb("check", "Compares schemas with an earlier release. Exits with 1 where something breaks.",
+  auto* command =
+      within.add_command("check", "Compares schemas with an earlier release. Exits with 1 where something breaks.",
                   examples, [&common = to.common, wanted] { check_idl(common, *wanted); });
-  verb->add_option("FILE", wanted->files, "the new schemas")->required();
-  verb->add_option("--against", wanted->against, "the old schemas, or the same files in a commit")
+  command->add_option("FILE", wanted->files, "the new schemas")->required();
+  command->add_option("--against", wanted->against, "the old schemas, or the same files in a commit")
       ->type_name("FILE|git:REV");
-  verb->add_flag("--running", wanted->running, "against what every replica in the cluster runs");
-  verb->add_option("-I,--import-path", wanted->import_folders, "where import \"/...\" looks")
+  command->add_flag("--running", wanted->running, "against what every replica in the cluster runs");
+  command->add_option("-I,--import-path", wanted->import_folders, "where import \"/...\" looks")
       ->type_name("FOLDER")
       ->allow_extra_args(false);
-  verb->add_option("--allow", wanted->allowed,
+  command->add_option("--allow", wanted->allowed,
                    "what may break: source, behaviour, wire, or a place as it is shown")
       ->type_name("KIND|WHERE")
       ->delimiter(',')

@@ -11,7 +11,7 @@ namespace troupe::command {
 
 namespace {
 
-void show_state(const common_options& common, const one_actor& wanted) {
+void show_state(const common_options& common, const actor_args& wanted) {
   const connection to(common);
   const auto any = to.serving(wanted.service).front().self.node;  // each reads it from the store
   const auto told = need(to.admin().inspect(wanted.service, wanted.key).on(any).wait());
@@ -20,8 +20,8 @@ void show_state(const common_options& common, const one_actor& wanted) {
 
 }  // namespace
 
-void add_inspect_verb(command_line& to) {
-  add_verb_of_actor(to, "inspect", "Shows the saved state of a virtual actor as JSON, to operators.",
+void add_inspect_command(command_line& to) {
+  add_actor_command(to, "inspect", "Shows the saved state of a virtual actor as JSON, to operators.",
                     show_state);
 }
 

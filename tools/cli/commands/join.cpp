@@ -24,7 +24,7 @@ std::size_t count_alive(admin::Admin::MembersResults::Reader told) {
 }
 
 void join(const common_options& common, const std::string& address, const std::string& from, duration limit) {
-  if (const auto parts = split_host_port(address); !parts) throw stopped(misused, parts.error().text);
+  if (const auto parts = split_host_port(address); !parts) throw stopped(usage_error, parts.error().text);
   const auto wanted = take(net::resolve(address), failed);
   connection to(common);
   const auto who = to.asked(from);
@@ -58,20 +58,20 @@ void join(const common_options& common, const std::string& address, const std::s
 
 }  // namespace
 
-void add_join_verb(command_line& to) {
+void add_join_command(command_line& to) {
   struct join_options {
     std::string address, from;
     duration limit = std::chrono::seconds(10);
   };
   const auto meeting = std::make_shared<join_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "join", "Makes a node join the node at ADDRESS, and both become one cluster.",
       "  troupe join 10.0.0.7:7000\n  troupe join db.example:7000 --node cart-2\n",
       [&common = to.common, meeting] { join(common, meeting->address, meeting->from, meeting->limit); });
-  verb->add_option("ADDRESS", meeting->address, "HOST:PORT of any node of a cluster of the same name")
+  command->add_option("ADDRESS", meeting->address, "HOST:PORT of any node of a cluster of the same name")
       ->required();
-  verb->add_option("--node", meeting->from, "the node that joins")->type_name("NODE");
-  add_duration(verb, "--timeout", meeting->limit, "how long it may take (10s)");
+  command->add_option("--node", meeting->from, "the node that joins")->type_name("NODE");
+  add_duration(command, "--timeout", meeting->limit, "how long it may take (10s)");
 }
 
 }  // namespace troupe::command

@@ -77,17 +77,17 @@ void make(const common_options& common, const std::string& file) {
 
 void keys(const common_options& common, const key_options& wanted) {
   if (wanted.compromised && wanted.action != "retire")
-    throw stopped(misused, "--compromised belongs to keys retire ID");
+    throw stopped(usage_error, "--compromised belongs to keys retire ID");
   if (wanted.action.empty()) return show(common);
   if (wanted.action == "new") return make(common, wanted.what);
-  order_keys(common, wanted);
+  run_keyring_command(common, wanted);
 }
 
 }  // namespace
 
-void add_keys_verb(command_line& to) {
+void add_keys_command(command_line& to) {
   const auto wanted = std::make_shared<key_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "keys", "Shows what gossip is sealed with, and changes it while everything runs.",
       "  troupe keys                          which node has which keys\n"
       "  troupe keys new FILE                 a keyring to start with; a copy for every node: --keyring "
@@ -100,16 +100,16 @@ void add_keys_verb(command_line& to) {
       "under the old one, whoever has both the old key and the traffic of the change has the new one, too:\n"
       "after a theft, stop the nodes, give them a new keyring by hand, and start them.\n",
       [&common = to.common, wanted] { keys(common, *wanted); });
-  verb->add_option("ACTION", wanted->action,
+  command->add_option("ACTION", wanted->action,
                    "new, install, use or retire; shows the keys where there is none")
       ->check(CLI::IsMember({"new", "install", "use", "retire"}));
-  verb->add_option("WHAT", wanted->what,
+  command->add_option("WHAT", wanted->what,
                    "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
                    "else a new one; use, "
                    "retire: its ID");
-  verb->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
-  verb->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
-  verb->add_flag("--anyway", wanted->anyway,
+  command->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
+  command->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
+  command->add_flag("--anyway", wanted->anyway,
                  "use, retire: also where a node does not answer, or is not so far");
 }
 

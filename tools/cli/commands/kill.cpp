@@ -5,8 +5,8 @@
 
 namespace troupe::command {
 
-void add_kill_verb(command_line& to) {
-  add_signal_verb(to, "kill", "Kills nodes at once (SIGKILL), as a crash would.", SIGKILL, "killed");
+void add_kill_command(command_line& to) {
+  add_signal_command(to, "kill", "Kills nodes at once (SIGKILL), as a crash would.", SIGKILL, "killed");
 }
 
 }  // namespace troupe::command

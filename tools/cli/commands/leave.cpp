@@ -51,17 +51,17 @@ void leave(const common_options& common, const std::string& node, duration limit
 
 }  // namespace
 
-void add_leave_verb(command_line& to) {
+void add_leave_command(command_line& to) {
   struct leave_options {
     std::string node;
     duration limit = std::chrono::seconds(15);
   };
   const auto leaving = std::make_shared<leave_options>();
-  auto* verb = to.verb("leave", "Lets a node finish what it has and leave, and waits until the others know.",
+  auto* command = to.add_command("leave", "Lets a node finish what it has and leave, and waits until the others know.",
                        "  troupe leave cart-2\n",
                        [&common = to.common, leaving] { leave(common, leaving->node, leaving->limit); });
-  verb->add_option("NODE,--node", leaving->node, "as troupe members shows it")->required();
-  add_duration(verb, "--timeout", leaving->limit, "how long it may take (15s)");
+  command->add_option("NODE,--node", leaving->node, "as troupe members shows it")->required();
+  add_duration(command, "--timeout", leaving->limit, "how long it may take (15s)");
 }
 
 }  // namespace troupe::command

@@ -70,7 +70,7 @@ class log_filter {
       : least_{std::chrono::system_clock::now() - options.since, spdlog::level::from_str(options.level)},
         call_(options.call) {
     if (::regcomp(&pattern_, options.grep.c_str(), REG_EXTENDED | REG_NOSUB) != 0)
-      throw stopped(misused,
+      throw stopped(usage_error,
                     "--grep: '" + options.grep + "' is no regular expression, as grep -E takes them");
   }
   log_filter(const log_filter&) = delete;
@@ -168,21 +168,21 @@ void logs(const common_options& common, const log_options& options) {
 
 }  // namespace
 
-void add_logs_verb(command_line& to) {
+void add_logs_command(command_line& to) {
   const auto options = std::make_shared<log_options>();
-  auto* verb = to.verb("logs", "Prints what the nodes wrote, in the order of time.",
+  auto* command = to.add_command("logs", "Prints what the nodes wrote, in the order of time.",
                        "  troupe logs -f\n  troupe logs cart-2 -n 20\n"
                        "  troupe logs --since 5m --level warn --grep 'suspect|dead'\n"
                        "  troupe logs --call 0f3c91d2a7b4e865-1000001   what was written for that call\n",
                        [&common = to.common, options] { logs(common, *options); });
-  verb->add_option("NODE,--node", options->nodes, "only of these; without, of all");
-  verb->add_flag("-f,--follow", options->follow, "go on printing, until interrupted or the cluster is down");
-  verb->add_option("--call", options->call, "only lines of this call, as errors and troupe calls name it");
-  add_duration(verb, "--since", options->since, "only lines that are at most so old");
-  verb->add_option("--level", options->level, "only lines that are at least so grave")
+  command->add_option("NODE,--node", options->nodes, "only of these; without, of all");
+  command->add_flag("-f,--follow", options->follow, "go on printing, until interrupted or the cluster is down");
+  command->add_option("--call", options->call, "only lines of this call, as errors and troupe calls name it");
+  add_duration(command, "--since", options->since, "only lines that are at most so old");
+  command->add_option("--level", options->level, "only lines that are at least so grave")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "warning", "error", "critical"}));
-  verb->add_option("--grep", options->grep, "only lines that match, as by grep -E")->type_name("PATTERN");
-  verb->add_option("-n,--lines", options->lines,
+  command->add_option("--grep", options->grep, "only lines that match, as by grep -E")->type_name("PATTERN");
+  command->add_option("-n,--lines", options->lines,
                    "the last lines of each node; without, 1000, or all with --call or --since");
 }
 

@@ -1,4 +1,4 @@
-// man: the command's help as manual pages, one for each verb.
+// man: the command's help as manual pages, one for each subcommand.
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -37,14 +37,14 @@ std::string roff(const std::string& text) {
 }
 
 /// "troupe-certs-issue"
-std::string man_name(const CLI::App& verb, const std::string& between = "-") {
-  return (verb.get_parent() == nullptr ? "" : man_name(*verb.get_parent(), between) + between) +
-         verb.get_name();
+std::string man_name(const CLI::App& command, const std::string& between = "-") {
+  return (command.get_parent() == nullptr ? "" : man_name(*command.get_parent(), between) + between) +
+         command.get_name();
 }
 
-void write_man_options(std::ostream& page, const CLI::App& verb) {
-  if (!shown_options(verb).empty()) page << ".SH OPTIONS\n";
-  for (const auto* const option : shown_options(verb)) {
+void write_man_options(std::ostream& page, const CLI::App& command) {
+  if (!shown_options(command).empty()) page << ".SH OPTIONS\n";
+  for (const auto* const option : shown_options(command)) {
     page << ".TP\n\\fB" << roff(option->get_name(option->get_positional(), true)) << "\\fR";
     if (option->nonpositional() && takes_value(*option))
       page << " \\fI" << roff(option->get_type_name()) << "\\fR";
@@ -53,36 +53,36 @@ void write_man_options(std::ostream& page, const CLI::App& verb) {
   }
 }
 
-void write_man_page(std::ostream& page, const CLI::App& verb) {
-  page << ".TH " << roff(man_name(verb)) << " 1 \"\" \"Troupe " TROUPE_VERSION "\"\n.nh\n.ad l\n"
+void write_man_page(std::ostream& page, const CLI::App& command) {
+  page << ".TH " << roff(man_name(command)) << " 1 \"\" \"Troupe " TROUPE_VERSION "\"\n.nh\n.ad l\n"
        << ".SH NAME\n"
-       << roff(man_name(verb) + " - " + verb.get_description()) << "\n"
-       << ".SH SYNOPSIS\n.B " << man_name(verb, " ") << "\n[OPTIONS]";
-  for (const auto* const option : shown_options(verb))
+       << roff(man_name(command) + " - " + command.get_description()) << "\n"
+       << ".SH SYNOPSIS\n.B " << man_name(command, " ") << "\n[OPTIONS]";
+  for (const auto* const option : shown_options(command))
     if (option->get_positional()) page << " " << roff(CLI::Formatter().make_option_usage(option));
-  page << (shown_verbs(verb).empty() ? "\n" : " VERB\n.SH VERBS\n");
-  for (const auto* const below : shown_verbs(verb))
+  page << (shown_commands(command).empty() ? "\n" : " VERB\n.SH VERBS\n");
+  for (const auto* const below : shown_commands(command))
     page << ".TP\n.BR " << roff(man_name(*below)) << " (1)\n" << roff(below->get_description()) << "\n";
-  write_man_options(page, verb);
-  if (!verb.get_footer().empty()) page << ".SH USAGE\n.EX\n" << roff(verb.get_footer()) << "\n.EE\n";
+  write_man_options(page, command);
+  if (!command.get_footer().empty()) page << ".SH USAGE\n.EX\n" << roff(command.get_footer()) << "\n.EE\n";
   page << ".SH SEE ALSO\n.BR "
-       << roff(verb.get_parent() == nullptr ? "troupe-docs" : man_name(*verb.get_parent())) << " (1)\n";
+       << roff(command.get_parent() == nullptr ? "troupe-docs" : man_name(*command.get_parent())) << " (1)\n";
 }
 
-/// Of `verb` and of all below it. How many they are.
-std::size_t write_man_pages(const std::filesystem::path& folder, const CLI::App& verb) {
-  const auto file = folder / (man_name(verb) + ".1");
+/// Of `command` and of all below it. How many they are.
+std::size_t write_man_pages(const std::filesystem::path& folder, const CLI::App& command) {
+  const auto file = folder / (man_name(command) + ".1");
   std::ofstream page(file);
-  write_man_page(page, verb);
+  write_man_page(page, command);
   if (!page.flush()) throw stopped(failed, "cannot write " + file.string() + ": name a folder of your own");
   std::size_t count = 1;
-  for (const auto* const below : shown_verbs(verb)) count += write_man_pages(folder, *below);
+  for (const auto* const below : shown_commands(command)) count += write_man_pages(folder, *below);
   return count;
 }
 
 }  // namespace
 
-void add_man_verb(command_line& to) {
+void add_man_command(command_line& to) {
   const auto folder = std::make_shared<std::string>();
   const auto write = [&common = to.common, &app = to.app, folder] {
     std::error_code told_by_first_page;
@@ -91,9 +91,9 @@ void add_man_verb(command_line& to) {
     print_outcome(common, std::to_string(count) + " pages are in " + *folder,
                   {{"folder", *folder}, {"pages", count}});
   };
-  auto* verb = to.verb("man", "Writes this help as manual pages, one for each verb.",
+  auto* command = to.add_command("man", "Writes this help as manual pages, one for each verb.",
                        "  troupe man ~/.local/share/man/man1 && man troupe-call\n", write);
-  verb->add_option("FOLDER", *folder, "made where it is not there")->required();
+  command->add_option("FOLDER", *folder, "made where it is not there")->required();
 }
 
 }  // namespace troupe::command

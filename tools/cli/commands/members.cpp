@@ -144,15 +144,15 @@ void watch(const common_options& common, const std::string& from, duration how_l
 
 }  // namespace
 
-void add_members_verb(command_line& to) {
+void add_members_command(command_line& to) {
   struct members_options {
     std::string from;
     bool watch = false;
     duration how_long = duration::max();
   };
   const auto wanted = std::make_shared<members_options>();
-  auto* verb =
-      to.verb("members", "Shows who is in the cluster, as one of its nodes sees it.",
+  auto* command =
+      to.add_command("members", "Shows who is in the cluster, as one of its nodes sees it.",
               "  troupe members\n  troupe members --node cart-2\n"
               "  troupe members --watch                 and what happens, from its last 256 events on\n"
               "  troupe members --watch --for 1m -o json | jq .name\n",
@@ -160,9 +160,9 @@ void add_members_verb(command_line& to) {
                 if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
                 members(common, wanted->from);
               });
-  verb->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
-  auto* watching = verb->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
-  add_duration(verb, "--for", wanted->how_long, "how long to watch")->needs(watching);
+  command->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
+  auto* watching = command->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
+  add_duration(command, "--for", wanted->how_long, "how long to watch")->needs(watching);
 }
 
 }  // namespace troupe::command

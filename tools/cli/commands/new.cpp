@@ -29,7 +29,7 @@ void write_project(const common_options& common, const std::string& where) {
   const auto folder = (fs::current_path() / where / "").lexically_normal().parent_path();
   const auto name = folder.filename().string();
   if (!is_name(name, local::name_bytes_max))
-    throw stopped(misused, "'" + name + "' cannot name a project: a name is 1 to " +
+    throw stopped(usage_error, "'" + name + "' cannot name a project: a name is 1 to " +
                                std::to_string(local::name_bytes_max) + " characters of " +
                                std::string(name_characters));
   for (const auto& file : starter_files())
@@ -55,9 +55,9 @@ void write_project(const common_options& common, const std::string& where) {
 
 }  // namespace
 
-void add_new_verb(command_line& to) {
+void add_new_command(command_line& to) {
   const auto where = std::make_shared<std::string>();
-  to.verb("new", "Writes a project that builds and runs: interface, service, client, test.",
+  to.add_command("new", "Writes a project that builds and runs: interface, service, client, test.",
           "  troupe new demo && cd demo && troupe dev\n"
           "  troupe new .          into this folder; no file is written over\n",
           [&common = to.common, where] { write_project(common, *where); })

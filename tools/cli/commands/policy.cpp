@@ -29,8 +29,8 @@ struct policy_options {
 router::service_options options_of(const policy_options& wanted) {
   auto text = wanted.service + ":policy=" + wanted.name;
   for (const auto& one : wanted.weights) text += ",weights." + one;
-  auto read = take(router::parse_service_options(text), misused).options;
-  (void)take(router::with_weights({}, read.weights), misused);
+  auto read = take(router::parse_service_options(text), usage_error).options;
+  (void)take(router::with_weights({}, read.weights), usage_error);
   return read;
 }
 
@@ -59,7 +59,7 @@ std::vector<std::string> unusual_weights(admin::Explanation::Reader seen) {
 
 void show(const common_options& common, const connection& to, const policy_options& wanted) {
   const auto asked = to.answering(wanted.node);
-  const auto told = ask_all(asked, [&](const auto& one) {
+  const auto told = fan_out(asked, [&](const auto& one) {
     return to.admin()
         .explain(wanted.service, admin::ANY_METHOD, false, 0)
         .on(one.self.node)
@@ -88,18 +88,18 @@ void show(const common_options& common, const connection& to, const policy_optio
 
 void policy(const common_options& common, const policy_options& wanted) {
   if (wanted.reset && !(wanted.name.empty() && wanted.weights.empty()))
-    throw stopped(misused, "--reset takes back what was set: leave the name and the weights out");
+    throw stopped(usage_error, "--reset takes back what was set: leave the name and the weights out");
   connection to(common);
   (void)to.serving(wanted.service);
   const bool orders = wanted.reset || !wanted.name.empty();
-  if (!orders && !wanted.weights.empty()) throw stopped(misused, "--weight wants the name of a policy, too");
+  if (!orders && !wanted.weights.empty()) throw stopped(usage_error, "--weight wants the name of a policy, too");
   if (!orders) return show(common, to, wanted);
   if (to.describe(wanted.service).policy() == rpc::owner_policy)
     throw stopped(failed,
                   wanted.service + " has virtual actors: calls go to their keys' owners, by no policy");
   const auto how = wanted.reset ? router::service_options{} : options_of(wanted);
   const auto asked = to.answering(wanted.node);
-  const auto done = ask_all(asked, [&](const auto& one) {
+  const auto done = fan_out(asked, [&](const auto& one) {
     return to.admin()
         .policy([&](auto params) { write_policy(params, wanted, how); })
         .on(one.self.node)
@@ -132,10 +132,10 @@ std::string policy_names() {
 
 }  // namespace
 
-void add_policy_verb(command_line& to) {
+void add_policy_command(command_line& to) {
   const auto wanted = std::make_shared<policy_options>();
-  auto* verb =
-      to.verb("policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
+  auto* command =
+      to.add_command("policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
               "  troupe policy shop.Cart                                      what is set where\n"
               "  troupe policy shop.Cart round_robin                          every node that is there now\n"
               "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
@@ -143,11 +143,11 @@ void add_policy_verb(command_line& to) {
               "  troupe policy shop.Cart --reset\n"
               "\nWhat lasts is the cluster file: [service.\"shop.Cart\"] with policy and weights.\n",
               [&common = to.common, wanted] { policy(common, *wanted); });
-  verb->add_option("SERVICE", wanted->service, "as troupe services shows it")->required();
-  verb->add_option("NAME", wanted->name, policy_names());
-  verb->add_flag("--reset", wanted->reset, "as the options and the interface say it again");
-  verb->add_option("--node", wanted->node, "only this one")->type_name("NODE");
-  verb->add_option("--weight", wanted->weights, "of a term of the score, as troupe explain shows them")
+  command->add_option("SERVICE", wanted->service, "as troupe services shows it")->required();
+  command->add_option("NAME", wanted->name, policy_names());
+  command->add_flag("--reset", wanted->reset, "as the options and the interface say it again");
+  command->add_option("--node", wanted->node, "only this one")->type_name("NODE");
+  command->add_option("--weight", wanted->weights, "of a term of the score, as troupe explain shows them")
       ->type_name("TERM=WEIGHT")
       ->allow_extra_args(false);
 }

@@ -3,8 +3,8 @@
 
 namespace troupe::command {
 
-void add_ps_verb(command_line& to) {
-  to.verb("ps", "Shows the processes of the cluster.", "  troupe ps\n  troupe ps -o json | jq .nodes[].pid\n",
+void add_ps_command(command_line& to) {
+  to.add_command("ps", "Shows the processes of the cluster.", "  troupe ps\n  troupe ps -o json | jq .nodes[].pid\n",
           [&common = to.common] { print_nodes(common, local_cluster_of(common)); });
 }
 

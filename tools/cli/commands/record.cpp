@@ -74,9 +74,9 @@ recorded_streams begin_recording(const connection& to, const record_options& wan
   const auto interface = to.describe(named.service);
   if (!named.method.empty())
     if (const auto& method = find_method(interface, named.method); method.item || method.sent)
-      throw stopped(misused, wanted.what + " has a stream: calls are recorded that have one answer");
+      throw stopped(usage_error, wanted.what + " has a stream: calls are recorded that have one answer");
   const auto asked = wanted.node.empty() ? to.serving(named.service) : to.answering(wanted.node);
-  auto streams = ask_all(asked, [&](const auto& one) {
+  auto streams = fan_out(asked, [&](const auto& one) {
     return to.admin().record(named.service, named.method, wanted.one_in).on(one.self.node);
   });
   std::vector<std::string> names;
@@ -123,22 +123,22 @@ void record_calls(const common_options& common, const record_options& wanted) {
 
 }  // namespace
 
-void add_record_verb(command_line& to) {
+void add_record_command(command_line& to) {
   const auto wanted = std::make_shared<record_options>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "record", "Writes the calls of a service and their answers to a file, without their secrets.",
       "  troupe record shop.Cart cart.calls --for 1m\n"
       "  troupe record shop.Cart.get cart.calls --one-in 100 --node cart-2\n"
       "  troupe replay cart.calls --list                  what is in it\n"
       "\nNodes consent by their option allow_recording, and leave out what is marked $Troupe.secret.\n",
       [&common = to.common, wanted] { record_calls(common, *wanted); });
-  verb->add_option("SERVICE[.METHOD]", wanted->what, "as troupe services shows it")->required();
-  verb->add_option("FILE", wanted->file, "a new one, that only you may read")->required();
-  verb->add_option("--node", wanted->node, "only at this replica")->type_name("NODE");
-  verb->add_option("--one-in", wanted->one_in, "a sample: of so many calls one")
+  command->add_option("SERVICE[.METHOD]", wanted->what, "as troupe services shows it")->required();
+  command->add_option("FILE", wanted->file, "a new one, that only you may read")->required();
+  command->add_option("--node", wanted->node, "only at this replica")->type_name("NODE");
+  command->add_option("--one-in", wanted->one_in, "a sample: of so many calls one")
       ->check(CLI::Range(1, 1'000'000));
-  add_duration(verb, "--for", wanted->lasts, "how long to go on; until Ctrl-C unless said");
-  verb->add_option("--calls", wanted->calls, "it ends with so many")
+  add_duration(command, "--for", wanted->lasts, "how long to go on; until Ctrl-C unless said");
+  command->add_option("--calls", wanted->calls, "it ends with so many")
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
 }

@@ -60,12 +60,12 @@ class changed_answers {
                const std::vector<std::string>& ignored) {
     const auto before = code_from_wire(was.facts().getCode());
     const auto now = is ? code::ok : is.error().code;
-    std::vector<traffic::difference> found;
+    std::vector<traffic::response_diff> found;
     const auto read = wire::catching_kj("unreadable", [&] {
       if (before != now)
         found.push_back({"", to_string(before), to_string(now)});
       else if (is)
-        found = traffic::differences(was.results(), is->getAs<capnp::DynamicStruct>(was.method->results),
+        found = traffic::diff_responses(was.results(), is->getAs<capnp::DynamicStruct>(was.method->results),
                                      ignored);
     });
     if (!read) found.push_back({"", to_string(before), read.error().text});
@@ -106,7 +106,7 @@ class changed_answers {
  private:
   struct kind {
     const recorded_call* first = nullptr;
-    traffic::difference how;
+    traffic::response_diff how;
     std::uint64_t calls = 0;
   };
 
@@ -156,10 +156,10 @@ void check_replay(const traffic::recording& all, const reflection::interface_vie
   if (!gone.empty())
     throw stopped(nothing_there, target.service() + " has no " + names(gone) + " here" + instead);
   if (!unsafe.empty())
-    throw stopped(misused, wanted.file + " has calls that are not safe to repeat, of " + names(unsafe) +
+    throw stopped(usage_error, wanted.file + " has calls that are not safe to repeat, of " + names(unsafe) +
                                ": --unsafe executes them once more" + instead);
   if (to_seconds(all.calls.back().arrived) / wanted.pace > to_seconds(365 * 24h))
-    throw stopped(misused, "that would take more than a year: say a higher --pace");
+    throw stopped(usage_error, "that would take more than a year: say a higher --pace");
 }
 
 traffic::recording calls_to_replay(const replay_options& wanted) {
@@ -219,32 +219,32 @@ void replay(const common_options& common, const replay_options& wanted) {
 
 }  // namespace
 
-void add_replay_verb(command_line& to) {
+void add_replay_command(command_line& to) {
   const auto wanted = std::make_shared<replay_options>();
-  auto* verb =
-      to.verb("replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
+  auto* command =
+      to.add_command("replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
               "  troupe replay cart.calls --pace 10 --expect p99=5ms\n"
               "  troupe replay cart.calls --in-flight 1 --compare --ignore servedBy    in their order\n"
               "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n"
               "\nThe calls are real: an idempotent one puts back what it wrote when it was recorded.\n",
               [&common = to.common, wanted] { replay(common, *wanted); });
-  verb->add_option("FILE", wanted->file, "of troupe record")->required();
-  auto* const pace = verb->add_option("--pace", wanted->pace, "so many times as fast as they came")
+  command->add_option("FILE", wanted->file, "of troupe record")->required();
+  auto* const pace = command->add_option("--pace", wanted->pace, "so many times as fast as they came")
                          ->check(number_between("0.001", "1000000"));
-  verb->add_option("--only", wanted->only, "calls of these methods: get,add")
+  command->add_option("--only", wanted->only, "calls of these methods: get,add")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("METHOD");
-  verb->add_flag("--unsafe", wanted->unsafe, "also those that are neither readOnly nor idempotent");
+  command->add_flag("--unsafe", wanted->unsafe, "also those that are neither readOnly nor idempotent");
   auto* const compare =
-      verb->add_flag("--compare", wanted->compare, "the exit code is 1 where an answer differs");
-  verb->add_option("--ignore", wanted->ignored, "fields of answers that may differ: servedBy,items.count")
+      command->add_flag("--compare", wanted->compare, "the exit code is 1 where an answer differs");
+  command->add_option("--ignore", wanted->ignored, "fields of answers that may differ: servedBy,items.count")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("FIELD")
       ->needs(compare);
-  verb->add_flag("--list", wanted->list, "makes no call: prints each as a line of JSON")->excludes(compare);
-  add_load_options(verb, wanted->load)->excludes(pace);
+  command->add_flag("--list", wanted->list, "makes no call: prints each as a line of JSON")->excludes(compare);
+  add_load_options(command, wanted->load)->excludes(pace);
 }
 
 }  // namespace troupe::command

@@ -24,7 +24,7 @@ void restart(const common_options& common, std::vector<std::string> names, const
       throw stopped(nothing_there,
                     "cluster " + here.name() + " has no group '" + group + "'" + instead_of(group, groups));
   }
-  if (names.empty()) throw stopped(misused, "restart wants a NODE, or --rolling GROUP");
+  if (names.empty()) throw stopped(usage_error, "restart wants a NODE, or --rolling GROUP");
   for (const auto& name : names) (void)take(here.find(name));
   json all = json::array();
   for (const auto& name : names) {
@@ -42,16 +42,16 @@ void restart(const common_options& common, std::vector<std::string> names, const
 
 }  // namespace
 
-void add_restart_verb(command_line& to) {
+void add_restart_command(command_line& to) {
   const auto nodes = std::make_shared<std::vector<std::string>>();
   const auto group = std::make_shared<std::string>();
-  auto* verb =
-      to.verb("restart", "Ends nodes and starts them again, one after the other; ended ones are started.",
+  auto* command =
+      to.add_command("restart", "Ends nodes and starts them again, one after the other; ended ones are started.",
               "  troupe restart cart-2\n"
               "  troupe restart --rolling cart       every replica, the next when one is ready\n",
               [&common = to.common, nodes, group] { restart(common, *nodes, *group); });
-  verb->add_option("NODE,--node", *nodes, "names, as troupe ps shows them");
-  verb->add_option("--rolling", *group, "all replicas of this group")->type_name("GROUP");
+  command->add_option("NODE,--node", *nodes, "names, as troupe ps shows them");
+  command->add_option("--rolling", *group, "all replicas of this group")->type_name("GROUP");
 }
 
 }  // namespace troupe::command

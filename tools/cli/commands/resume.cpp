@@ -5,8 +5,8 @@
 
 namespace troupe::command {
 
-void add_resume_verb(command_line& to) {
-  add_signal_verb(to, "resume", "Lets frozen nodes go on (SIGCONT).", SIGCONT, "resumed");
+void add_resume_command(command_line& to) {
+  add_signal_command(to, "resume", "Lets frozen nodes go on (SIGCONT).", SIGCONT, "resumed");
 }
 
 }  // namespace troupe::command

@@ -27,7 +27,7 @@ struct measurement {
 std::vector<measurement> round_trips(const connection& to) {
   std::vector<measurement> all;
   const auto asked = to.answering();
-  const auto told = ask_all(
+  const auto told = fan_out(
       asked, [&](const auto& one) { return to.admin().members().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
@@ -92,9 +92,9 @@ void rtt(const common_options& common, const std::string& node) {
 
 }  // namespace
 
-void add_rtt_verb(command_line& to) {
+void add_rtt_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
-  to.verb("rtt", "Shows the round trips that the nodes have measured of each other.",
+  to.add_command("rtt", "Shows the round trips that the nodes have measured of each other.",
           "  troupe rtt\n  troupe rtt cart-2              each of its peers\n",
           [&common = to.common, node] { rtt(common, *node); })
       ->add_option("NODE,--node", *node, "only of this one");

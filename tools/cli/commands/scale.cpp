@@ -42,7 +42,7 @@ void scale(const common_options& common, const std::vector<std::string>& wanted)
     targets.push_back(parse_target(one).value());
     if (std::any_of(targets.begin(), targets.end() - 1,
                     [&](const target& before) { return before.group == targets.back().group; }))
-      throw stopped(misused,
+      throw stopped(usage_error,
                     "group " + targets.back().group + " is said twice: say how many there should be once");
   }
   auto here = local_cluster_of(common);
@@ -69,9 +69,9 @@ void scale(const common_options& common, const std::vector<std::string>& wanted)
 
 }  // namespace
 
-void add_scale_verb(command_line& to) {
+void add_scale_command(command_line& to) {
   const auto targets = std::make_shared<std::vector<std::string>>();
-  to.verb("scale", "Starts replicas, or ends those with the highest numbers.",
+  to.add_command("scale", "Starts replicas, or ends those with the highest numbers.",
           "  troupe scale cart=5\n  troupe scale cart=2 payment=3\n",
           [&common = to.common, targets] { scale(common, *targets); })
       ->add_option("SIZE", *targets, "GROUP=N: how many replicas a group should have")

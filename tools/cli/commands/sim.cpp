@@ -5,6 +5,6 @@
 
 namespace troupe::command {
 
-void add_sim_verb(command_line& to) { simulator::add_sim_verb(to.app, to.chosen, read_traffic); }
+void add_sim_command(command_line& to) { simulator::add_sim_command(to.app, to.chosen, read_traffic); }
 
 }  // namespace troupe::command

@@ -96,9 +96,9 @@ void stats(const common_options& common, const std::string& node) {
   connection to(common);
   const auto asked = to.answering(node);
   std::vector<node_numbers> all;
-  auto all_services = ask_all(
+  auto all_services = fan_out(
       asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
-  auto all_links = ask_all(
+  auto all_links = fan_out(
       asked, [&](const auto& one) { return to.admin().links().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto& one = asked[i];
@@ -134,9 +134,9 @@ void stats(const common_options& common, const std::string& node) {
 
 }  // namespace
 
-void add_stats_verb(command_line& to) {
+void add_stats_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
-  to.verb("stats", "Shows what the services count; of one node also its links and counters.",
+  to.add_command("stats", "Shows what the services count; of one node also its links and counters.",
           "  troupe stats\n  troupe stats cart-2\n", [&common = to.common, node] { stats(common, *node); })
       ->add_option("NODE,--node", *node, "only this one, and all of it");
 }

@@ -100,22 +100,22 @@ void dump_row(const storage::row& it) {
 
 }  // namespace
 
-void add_store_verb(command_line& to) {
+void add_store_command(command_line& to) {
   const auto place = std::make_shared<std::string>();
   auto* both =
       to.app.add_subcommand("store", "Reads a store of virtual actors, whether or not a cluster uses it.");
   both->require_subcommand(1);
   both->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
   command_line within{*both, to.common, to.chosen};
-  for (auto* verb :
-       {within.verb("check", "Reads every row, counts them by service, and names those that are damaged.",
+  for (auto* command :
+       {within.add_command("check", "Reads every row, counts them by service, and names those that are damaged.",
                     "  troupe store check bank.db\n",
                     [&common = to.common, place] { check_store(common, *place); }),
-        within.verb("dump", "Prints a line of JSON for each actor. Times are microseconds, since 1970.",
+        within.add_command("dump", "Prints a line of JSON for each actor. Times are microseconds, since 1970.",
                     "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state' | base64 -d |\n"
                     "    capnp convert flat:json bank.capnp AccountState\n",
                     [place] { for_each_row(*place, dump_row); })})
-    verb->add_option("STORE", *place, "a file of SQLite's, or postgresql://HOST/DATABASE")->required();
+    command->add_option("STORE", *place, "a file of SQLite's, or postgresql://HOST/DATABASE")->required();
 }
 
 }  // namespace troupe::command

@@ -64,7 +64,7 @@ void tap(const common_options& common, const tap_options& wanted) {
   std::map<std::string, std::set<std::string>> seen;  // by node, in its last answer
   for (bool first = true;; first = false) {
     const auto asked = to.answering(wanted.node);
-    const auto told = ask_all(asked, [&](const auto& one) {
+    const auto told = fan_out(asked, [&](const auto& one) {
       return to.admin()
           .calls(of.service, asked_at_once, !wanted.failed, of.method, slower)
           .on(one.self.node)
@@ -94,18 +94,18 @@ void tap(const common_options& common, const tap_options& wanted) {
 
 }  // namespace
 
-void add_tap_verb(command_line& to) {
+void add_tap_command(command_line& to) {
   const auto wanted = std::make_shared<tap_options>();
-  auto* verb =
-      to.verb("tap", "Prints calls as they end, up to 4,000 a second of each node that makes them.",
+  auto* command =
+      to.add_command("tap", "Prints calls as they end, up to 4,000 a second of each node that makes them.",
               "  troupe tap shop.Cart.get\n  troupe tap --failed\n"
               "  troupe tap shop.Cart --slower 20ms             troupe explain CALL tells more of one\n",
               [&common = to.common, wanted] { tap(common, *wanted); });
-  verb->add_option("SERVICE[.METHOD]", wanted->what, "only calls of it");
-  verb->add_option("--node", wanted->node, "only calls that this one makes")->type_name("NODE");
-  verb->add_flag("--failed", wanted->failed, "only those that were no success");
-  add_duration(verb, "--slower", wanted->slower, "only those that took at least so long");
-  add_duration(verb, "--for", wanted->how_long, "how long to go on");
+  command->add_option("SERVICE[.METHOD]", wanted->what, "only calls of it");
+  command->add_option("--node", wanted->node, "only calls that this one makes")->type_name("NODE");
+  command->add_flag("--failed", wanted->failed, "only those that were no success");
+  add_duration(command, "--slower", wanted->slower, "only those that took at least so long");
+  add_duration(command, "--for", wanted->how_long, "how long to go on");
 }
 
 }  // namespace troupe::command

@@ -80,7 +80,7 @@ snapshot look(const connection& to, const std::string& service, const std::strin
               missing_nodes missing) {
   snapshot all;
   const auto asked = to.answering(node);
-  const auto told = ask_all(
+  const auto told = fan_out(
       asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
@@ -198,17 +198,17 @@ void top(const common_options& common, const top_options& wanted) {
 
 }  // namespace
 
-void add_top_verb(command_line& to) {
+void add_top_command(command_line& to) {
   const auto wanted = std::make_shared<top_options>();
-  auto* verb =
-      to.verb("top", "Shows who is called how often, and how long that takes, until it is interrupted.",
+  auto* command =
+      to.add_command("top", "Shows who is called how often, and how long that takes, until it is interrupted.",
               "  troupe top\n  troupe top shop.Cart --every 5s\n  troupe top --for 1s -o json\n",
               [&common = to.common, wanted] { top(common, *wanted); });
-  verb->add_option("SERVICE", wanted->service, "only this one");
-  verb->add_option("--node", wanted->node, "only what this one serves")->type_name("NODE");
-  add_duration(verb, "--every", wanted->every, "how long is counted at a time (1s)");
-  add_duration(verb, "--for", wanted->how_long, "how long to go on");
-  verb->add_option("--most", wanted->most, "how many lines")->check(CLI::Range(1, 1000))->type_name("N");
+  command->add_option("SERVICE", wanted->service, "only this one");
+  command->add_option("--node", wanted->node, "only what this one serves")->type_name("NODE");
+  add_duration(command, "--every", wanted->every, "how long is counted at a time (1s)");
+  add_duration(command, "--for", wanted->how_long, "how long to go on");
+  command->add_option("--most", wanted->most, "how many lines")->check(CLI::Range(1, 1000))->type_name("N");
 }
 
 }  // namespace troupe::command

@@ -29,7 +29,7 @@ void trace(const common_options& common, const std::string& what) {
   const auto id = parse_call_name(what) ? trace_of(to, what) : what;
   if (!rpc::trace_context::parse_id(id))
     throw stopped(
-        misused,
+        usage_error,
         "'" + what + "' is neither a call, as errors and troupe calls name it, nor a trace's 32 hex digits");
   const call_tree found(to, id);
   if (found.empty()) throw stopped(nothing_there, "no node remembers a call of trace " + id);
@@ -45,15 +45,15 @@ void trace(const common_options& common, const std::string& what) {
 
 }  // namespace
 
-void add_trace_verb(command_line& to) {
+void add_trace_command(command_line& to) {
   const auto what = std::make_shared<std::string>();
-  auto* verb = to.verb(
+  auto* command = to.add_command(
       "trace",
       "Shows a call with all that was called for it, over all nodes: attempts, and what handlers logged.",
       "  troupe trace 0f3c91d2a7b4e865-1000001          a call, as its error or troupe calls names it\n"
       "  troupe trace 4bf92f3577b34da6a3ce929d0e0e4736  a trace, as its traceparent names it\n",
       [&common = to.common, what] { trace(common, *what); });
-  verb->add_option("CALL|TRACE", *what, "which")->required();
+  command->add_option("CALL|TRACE", *what, "which")->required();
 }
 
 }  // namespace troupe::command

@@ -14,7 +14,7 @@ struct up_options {
 
 void up(const common_options& common, const up_options& options) {
   if (!common.address.empty())
-    throw stopped(misused, "up starts processes on this machine: leave --address out");
+    throw stopped(usage_error, "up starts processes on this machine: leave --address out");
   auto file = local::read_cluster_file(options.path);
   if (!file) throw stopped(not_started, file.error().text);
   print_nodes(common, start_cluster(common, *std::move(file), options.start));
@@ -22,15 +22,15 @@ void up(const common_options& common, const up_options& options) {
 
 }  // namespace
 
-void add_up_verb(command_line& to) {
+void add_up_command(command_line& to) {
   const auto wanted = std::make_shared<up_options>();
-  auto* verb = to.verb("up", "Starts a cluster on this machine, and waits until every node is ready.",
+  auto* command = to.add_command("up", "Starts a cluster on this machine, and waits until every node is ready.",
                        "  troupe up examples/shop                  a folder with a cluster.toml\n"
                        "  troupe up shop.toml --cluster other      under another name\n"
                        "  troupe up shop.toml -o json              with pids and addresses\n",
                        [&common = to.common, wanted] { up(common, *wanted); });
-  verb->add_option("PATH", wanted->path, "a cluster file, or a folder with a cluster.toml")->required();
-  add_start_options(verb, wanted->start);
+  command->add_option("PATH", wanted->path, "a cluster file, or a folder with a cluster.toml")->required();
+  add_start_options(command, wanted->start);
 }
 
 }  // namespace troupe::command

@@ -14,13 +14,13 @@ namespace troupe::command {
 
 namespace {
 
-void find_owner(const common_options& common, const one_actor& wanted) {
+void find_owner(const common_options& common, const actor_args& wanted) {
   const connection to(common);
   const auto replicas = to.serving(wanted.service);
   const auto ask = [&](const membership::member& one) {
     return to.admin().where(wanted.service, wanted.key).on(one.self.node);
   };
-  auto told = need(ask_any(replicas, ask));
+  auto told = need(first_success(replicas, ask));
   bool is_owners_word = false;  // no other node knows whether it is live
   for (const auto& one : replicas)
     if (one.name == wire::view_of(told->getActor().getOwner()))
@@ -44,8 +44,8 @@ void find_owner(const common_options& common, const one_actor& wanted) {
 
 }  // namespace
 
-void add_where_verb(command_line& to) {
-  add_verb_of_actor(to, "where", "Says which node owns a virtual actor, since when, and what it has saved.",
+void add_where_command(command_line& to) {
+  add_actor_command(to, "where", "Says which node owns a virtual actor, since when, and what it has saved.",
                     find_owner);
 }
 

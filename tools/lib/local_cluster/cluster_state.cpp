@@ -37,7 +37,7 @@ json to_json(const cluster_state& state) {
                                    {"environment", group.environment},
                                    {"workingDirectory", group.working_directory.string()},
                                    {"firstPort", group.first_port},
-                                   {"verb", group.verb}}));
+                                   {"verb", group.subcommand}}));
   json nodes = json::array();
   for (const auto& node : state.nodes)
     nodes.push_back(json::object({{"name", node.name},

@@ -363,7 +363,7 @@ result<void> local_cluster::start(const cluster_state& all, node_record& node) c
       .arguments = {"--name", node.name, "--cluster", all.cluster, "--listen", address_of(node)},
       .log = log_of(node),
       .lifetime = all.lifetime};
-  if (!group->verb.empty()) order.arguments.insert(order.arguments.begin(), group->verb);
+  if (!group->subcommand.empty()) order.arguments.insert(order.arguments.begin(), group->subcommand);
   for (const auto& seed : seeds_for(all, node)) {
     order.arguments.emplace_back("--join");
     order.arguments.push_back(seed);
@@ -374,7 +374,7 @@ result<void> local_cluster::start(const cluster_state& all, node_record& node) c
   usual.insert(usual.end(), {{"log-level", all.log_level}, {"allow-faults", "true"}});
   // The generated token only adds an operator to the command's own gateway; plain curl keeps working there.
   if (const auto tokens = tokens_in(folder_);
-      !tokens.empty() && group->verb == "gateway" && !configures_authentication(*group))
+      !tokens.empty() && group->subcommand == "gateway" && !configures_authentication(*group))
     usual.insert(usual.end(), {{"gateway.tokens", tokens}, {"gateway.allow_anonymous", "true"}});
   for (const auto& [option, value] : usual)
     if (!is_said(*group, option)) order.arguments.insert(order.arguments.end(), {"--" + option, value});

@@ -15,11 +15,11 @@ namespace troupe::traffic {
 namespace {
 
 /// Whichever thread is awake makes what is due: the event loop when a call has ended, else that of `run`.
-class driver {
+class load_driver {
  public:
-  explicit driver(const plan& what) : plan_(what) { schedule(); }
+  explicit load_driver(const plan& what) : plan_(what) { schedule(); }
 
-  result<findings> run(const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
+  result<load_result> run(const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
     ::prctl(PR_SET_TIMERSLACK, 1);  // ns: the kernel would add 50 us to each sleep, and so to each call
     std::unique_lock lock(mutex_);
     for (auto asks_at = began_; !over_ || under_way_ + sending_ > 0;) {
@@ -117,13 +117,13 @@ class driver {
   time_point last_round_{};
   bool over_ = false;
   std::optional<error> failure_;
-  findings found_;
+  load_result found_;
 };
 
 }  // namespace
 
-result<findings> drive(const plan& what, const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
-  return driver(what).run(goes_on);
+result<load_result> run_load(const plan& what, const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
+  return load_driver(what).run(goes_on);
 }
 
 }  // namespace troupe::traffic

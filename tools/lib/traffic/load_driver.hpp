@@ -40,9 +40,9 @@ struct plan {
   duration lasts = duration::max();
 };
 
-struct findings {
-  tally all;
-  std::map<node_id, tally> by_replica;  // as response::replica has it
+struct load_result {
+  call_stats all;
+  std::map<node_id, call_stats> by_replica;  // as response::replica has it
   std::map<code, std::string> first_errors;
   histogram lateness;  // from being due to being made
   duration lasted{1};  // from the warm-up to the last answer, or the end of an open loop's time; never 0
@@ -50,7 +50,7 @@ struct findings {
 
 /// Blocks until the last call has ended. `goes_on` is asked ten times a second, on this thread; after a no
 /// there are no more calls. Errors: those of `make`.
-result<findings> drive(const plan& what,
+result<load_result> run_load(const plan& what,
                        const std::function<bool(std::uint64_t calls, std::uint64_t errors)>& goes_on);
 
 }  // namespace troupe::traffic

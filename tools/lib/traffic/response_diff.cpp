@@ -16,7 +16,7 @@ std::string member_of(capnp::DynamicStruct::Reader in) {
 
 struct comparison {
   const std::vector<std::string>& ignored;
-  std::vector<difference> found;
+  std::vector<response_diff> found;
 
   bool same(const std::string& path, const std::string& was, const std::string& is) {
     if (was == is) return true;
@@ -52,7 +52,7 @@ struct comparison {
 
 }  // namespace
 
-std::vector<difference> differences(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
+std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
                                     const std::vector<std::string>& ignored) {
   comparison made{ignored, {}};
   made.fields("", was, is);

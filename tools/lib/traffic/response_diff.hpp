@@ -8,7 +8,7 @@
 
 namespace troupe::traffic {
 
-struct difference {
+struct response_diff {
   std::string path;  // "items.count": lists are not in it; empty: the answer as a whole
   std::string was, is;
 };
@@ -16,7 +16,7 @@ struct difference {
 /// The first at each path. Not looked at: what recordings do not have (reflection/redaction.hpp), and the
 /// `ignored` paths with all that is below them. Throws kj::Exception where either cannot be read.
 /// REQUIRES: both are of one schema.
-std::vector<difference> differences(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
+std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
                                     const std::vector<std::string>& ignored);
 
 }  // namespace troupe::traffic

@@ -45,7 +45,7 @@ std::uint64_t histogram::below(duration limit) const {
   return std::accumulate(buckets_.data(), buckets_.data() + end, std::uint64_t{0});
 }
 
-void tally::add(code how, duration took) {
+void call_stats::add(code how, duration took) {
   ++calls;
   if (how == code::ok || how == code::deadline_exceeded) times.add(took);
   if (how == code::ok) return;

@@ -37,7 +37,7 @@ struct named_quantile {
 inline constexpr std::array<named_quantile, 5> quantiles{
     {{"p50", .5}, {"p90", .9}, {"p99", .99}, {"p99.9", .999}, {"max", 1}}};
 
-struct tally {
+struct call_stats {
   std::uint64_t calls = 0;
   std::uint64_t errors = 0;
   std::map<code, std::uint64_t> errors_by_code;

@@ -9,9 +9,9 @@
 namespace troupe::traffic {
 
 /// How calls that took `lasted` together fall short: "p99 is 3 ms, expected p99=2ms". Empty: they do not.
-using expectation = std::function<std::string(const tally& of, duration lasted)>;
+using threshold = std::function<std::string(const call_stats& of, duration lasted)>;
 
 /// Errors: invalid_argument, saying what there is.
-result<expectation> parse_expectation(const std::string& text);
+result<threshold> parse_threshold(const std::string& text);
 
 }  // namespace troupe::traffic
