@@ -6,11 +6,11 @@ troupe_add_test(simulation
   LINKS troupe_simulator troupe_router_core troupe_membership_swim
   LABEL long OPTIMIZED SECONDS 180)
 
-# The simulator itself: its queues against theory, its contenders against their papers, its rules against who breaks
+# The simulator itself: its queues against theory, its baselines against their papers, its rules against who breaks
 # them.
 troupe_add_test(simulator
   SOURCES
-    contenders_test.cpp
+    baselines_test.cpp
     graphs_test.cpp
     membership_scenario_test.cpp
     option_names_test.cpp

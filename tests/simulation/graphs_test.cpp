@@ -30,7 +30,7 @@ std::string wrong_in(const std::string& text) {
 
 graph_outcome run_chain(const std::string& rule) {
   const auto cells = parse_graph_scenario(chain, "test.toml").value();
-  const auto told = hold_graph_trials(cells, {.contenders = {rule}, .seeds = {1, 2, 3}}).value();
+  const auto told = hold_graph_trials(cells, {.policies = {rule}, .seeds = {1, 2, 3}}).value();
   return told.at(0).rows.at(0).median;
 }
 
@@ -58,7 +58,7 @@ TEST_CASE(
 }
 
 TEST_CASE("no surge leaves anything behind, in graphs that nobody has drawn") {
-  const auto told = run_random_graphs(1, 20, 2, *find_graph_contender("troupe").value());
+  const auto told = run_random_graphs(1, 20, 2, *find_graph_policy("troupe").value());
   CHECK_MESSAGE(told.stayed == 0, "seed " << told.first_seed);
   CHECK(told.longest_s < 1);
 }
@@ -71,7 +71,7 @@ entry = [{ service = "front", surge = 4, surge_until = "20s" }, { service = "oth
 )",
                                           "test.toml")
                          .value();
-  const auto told = graph_world(cells.at(0), *find_graph_contender("topfull").value(), 1).run();
+  const auto told = graph_world(cells.at(0), *find_graph_policy("topfull").value(), 1).run();
   // Each kind is half of the capacity: .4 are the other one's, and .5 all that the full service can do.
   CHECK(told.goodput > .85);
   CHECK(told.wasted < .05);
@@ -83,7 +83,7 @@ TEST_CASE("in Alibaba's shapes, priority shedding leaves something for the large
   auto graph = read_graph_scenario(file).value().back();
   REQUIRE(graph.load == 3);
   graph.lasts = 6s;
-  const auto told = graph_world(graph, *find_graph_contender("troupe").value(), 1).run();
+  const auto told = graph_world(graph, *find_graph_policy("troupe").value(), 1).run();
   CHECK(told.goodput > .95);
   CHECK(told.worst_entry > .1);
 }

@@ -1,4 +1,4 @@
-// The witness of simulated clusters: each rule is broken by what breaks it, and by nothing else; first told
+// The invariant checker of simulated clusters: each rule is broken by what breaks it, and by nothing else; first told
 // by hand, then on whole clusters with a forger on the wire.
 #include <cstdint>
 #include <functional>
@@ -45,14 +45,14 @@ struct hearing {
     made.subject.state = as;
     return made;
   }
-  void hear(const membership::event& what, witness::arrival how = witness::arrival::first) {
+  void hear(const membership::event& what, invariant_checker::arrival how = invariant_checker::arrival::first) {
     judge.observe(0, what, how, why, at);
     at += 1s;
   }
   int rule() const { return judge.broken() ? judge.broken()->invariant : 0; }
 
   time_point at{1h};
-  witness judge;
+  invariant_checker judge;
   circumstances why{never, true, 0s};
 };
 
@@ -64,7 +64,7 @@ TEST_CASE("a whole life breaks no rule") {
   hearing of;
   of.hear(hearing::event(event_kind::joined, state::alive));
   of.hear(hearing::event(event_kind::suspected, state::suspect));
-  of.judge.stopped(1, witness::ending::crashed, of.at);
+  of.judge.stopped(1, invariant_checker::ending::crashed, of.at);
   of.hear(hearing::event(event_kind::died, state::dead));
   of.judge.expect_known(1, 10s, of.at);
   of.hear(hearing::event(event_kind::forgotten, state::dead));
@@ -87,10 +87,10 @@ TEST_CASE("a node that is dead, and alive again at the same incarnation, breaks 
 
 TEST_CASE("an earlier life that comes back, after it had been forgotten, breaks rule 2") {
   hearing of;
-  of.judge.stopped(1, witness::ending::crashed, of.at);
+  of.judge.stopped(1, invariant_checker::ending::crashed, of.at);
   of.judge.started(1, hearing::record(1, 2), of.at);
   of.hear(hearing::event(event_kind::joined, state::alive, 3, 2));
-  of.judge.stopped(1, witness::ending::left, of.at);
+  of.judge.stopped(1, invariant_checker::ending::left, of.at);
   of.hear(hearing::event(event_kind::left, state::left, 3, 2));
   of.hear(hearing::event(event_kind::forgotten, state::left, 3, 2));
   of.hear(hearing::event(event_kind::joined, state::alive, 3, 1));
@@ -117,7 +117,7 @@ TEST_CASE("a node that is gone and held alive breaks rules 5 and 6") {
   for (const int rule : {5, 6}) {
     hearing of;
     of.hear(hearing::event(event_kind::joined, state::alive));
-    of.judge.stopped(1, witness::ending::crashed, of.at);
+    of.judge.stopped(1, invariant_checker::ending::crashed, of.at);
     rule == 5 ? of.judge.expect_agreement(10s, of.at) : of.judge.expect_known(1, 10s, of.at);
     CHECK(of.rule() == rule);
   }
@@ -136,7 +136,7 @@ TEST_CASE("a change that was no change, and one that nothing announced, break ru
 TEST_CASE("a replay with an effect breaks rule 10") {
   hearing of;
   of.hear(hearing::event(event_kind::joined, state::alive));
-  of.hear(hearing::event(event_kind::suspected, state::suspect), witness::arrival::replay);
+  of.hear(hearing::event(event_kind::suspected, state::suspect), invariant_checker::arrival::replay);
   CHECK(of.rule() == 10);
 }
 
@@ -180,14 +180,14 @@ TEST_CASE("rule 5 and rule 9 are checked on whole clusters: one that cannot heal
   )",
                                            "test.toml");
   REQUIRE_MESSAGE(read, (read ? "" : read.error().text));
-  const auto came = play(read->front(), *find_mode("ours"), 1);
+  const auto came = run_scenario(read->front(), *find_mode("ours"), 1);
   REQUIRE(came.broken);
   CHECK(came.broken->invariant == 5);
 
   cluster net(calm_options());
   net.start_together(4);
   net.run(1s);
-  witness other(16);
+  invariant_checker other(16);
   for (std::uint32_t node = 0; node < 4; ++node) other.started(node, net.brain(node).self(), net.now());
   other.compare(0, net.brain(0), net.now());
   REQUIRE(other.broken());

@@ -1,5 +1,5 @@
 // The membership simulator's scenarios: one seed is one run, what was written down is the same again, a
-// failure shrinks, and files, tables and pictures are what they say.
+// failure shrinks, and files, tables and charts are what they say.
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
@@ -19,11 +19,11 @@ TEST_CASE("the same seed gives the same run, packet by packet") {
   const auto ours = *find_mode("ours");
   for (std::uint64_t seed = 31; seed < 36; ++seed) {
     const auto what = draw_schedule(seed);
-    const auto once = play(what, ours, seed);
-    const auto again = play(what, ours, seed);
+    const auto once = run_scenario(what, ours, seed);
+    const auto again = run_scenario(what, ours, seed);
     CHECK(once.trace == again.trace);
     CHECK(once.figures == again.figures);
-    CHECK(once.trace != play(what, ours, seed + 1000).trace);
+    CHECK(once.trace != run_scenario(what, ours, seed + 1000).trace);
   }
 }
 
@@ -36,7 +36,7 @@ TEST_CASE("a schedule that was written down is the same schedule") {
     REQUIRE(read->size() == 1);
     CHECK(read->front().seed == seed);
     CHECK(read->front().faults == what.faults);
-    CHECK(play(read->front(), ours, seed).trace == play(what, ours, seed).trace);
+    CHECK(run_scenario(read->front(), ours, seed).trace == run_scenario(what, ours, seed).trace);
   }
 }
 
@@ -61,7 +61,7 @@ TEST_CASE("what fails shrinks to what makes it fail") {
   });
   CHECK(small.faults.size() == 2);
   CHECK(small.nodes == 8);
-  CHECK(small.weather.loss == 0);
+  CHECK(small.conditions.loss == 0);
   CHECK(runs <= 300);
 }
 
@@ -84,7 +84,7 @@ TEST_CASE("every scenario of the table is read, and its figures are there when i
       each.lasts = std::min<duration>(each.lasts, 45s);
       if (each.until > duration{0}) each.until = std::min<duration>(each.until, 50s);
     }
-    auto came = play(brief, *find_mode("ours"), 1);
+    auto came = run_scenario(brief, *find_mode("ours"), 1);
     add_quantiles(came.samples, came.figures);
     for (const auto& figure : brief.figures)
       if (!figure.starts_with("sum of")) CHECK_MESSAGE(came.figures.contains(figure), figure);
@@ -127,7 +127,7 @@ TEST_CASE("the table has figures, published ones, ratios and aims; JSON and pict
   CHECK(json(results, how).find("\"by_seed\"") != std::string::npos);
   const auto folder =
       std::filesystem::temp_directory_path() / ("troupe_pictures_" + std::to_string(::getpid()));
-  const auto written = write_pictures(results, folder);
+  const auto written = write_charts(results, folder);
   CHECK(written);
   CHECK(std::filesystem::exists(folder / "small_convergence.svg"));
   std::filesystem::remove_all(folder);

@@ -107,11 +107,11 @@ TEST_CASE("5% of loss declares nobody dead, and all still agree") {
     CAPTURE(seed);
     watched_cluster net(seed);
     net.grow(32);
-    net.set_troubles({lossy(.05)});
+    net.set_faults({lossy(.05)});
     net.run(300s);
-    CHECK(net.weather_counted().lost > 100);
+    CHECK(net.network_counters().lost > 100);
     CHECK(net.wrong_deaths() == 0);
-    net.set_troubles({});
+    net.set_faults({});
     CHECK(net.run_until(30s, [&] { return net.agree(); }));
   }
 }
@@ -218,11 +218,11 @@ TEST_CASE("a split in halves heals without anybody asking a seed") {
     CAPTURE(seed);
     watched_cluster net(seed);
     net.grow(24);
-    net.set_troubles({cut_off(12)});
+    net.set_faults({cut_off(12)});
     net.run(180s);
     REQUIRE(net.seen_by_all().seen(0, 20) == state::dead);
     REQUIRE(net.seen_by_all().seen(20, 0) == state::dead);
-    net.set_troubles({});
+    net.set_faults({});
     CHECK(net.run_until(20s, [&] { return net.agree(); }));
     const auto deaths = net.events(event_kind::died);
     net.run(120s);
@@ -236,11 +236,11 @@ TEST_CASE("a node that was alone for long buried nobody, and is back within seco
     CAPTURE(seed);
     watched_cluster net(seed);
     net.grow(16);
-    net.set_troubles({cut_off(1)});
+    net.set_faults({cut_off(1)});
     net.run(600s);
     REQUIRE(net.seen_by_all().seen(7, 0) == state::dead);
     CHECK(net.seen_by_all().seen(0, 7) != state::dead);
-    net.set_troubles({});
+    net.set_faults({});
     CHECK(net.run_until(20s, [&] { return net.agree(); }));
   }
 }

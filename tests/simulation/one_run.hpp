@@ -12,10 +12,10 @@
 
 namespace troupe::simulator::test {
 
-class at_random : public contender {
+class at_random : public policy {
  public:
   explicit at_random(std::uint64_t seed) : random_(seed) {}
-  std::optional<server_index> choose(const errand& what, time_point) override {
+  std::optional<server_index> choose(const pick_request& what, time_point) override {
     return what.candidates[random_.below(static_cast<std::uint32_t>(what.candidates.size()))];
   }
   void ended(const verdict&, time_point) override {}
@@ -26,7 +26,7 @@ class at_random : public contender {
 
 template <class T>
 entrant entry(const std::string& name) {
-  return {name, {}, [](const contest&, std::uint64_t seed) { return std::make_unique<T>(seed); }};
+  return {name, {}, [](const policy_context&, std::uint64_t seed) { return std::make_unique<T>(seed); }};
 }
 
 inline scenario read_one(const std::string& text) {

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "simulator/balance/contenders/dynamic_score.hpp"
+#include "simulator/balance/baselines/dynamic_score.hpp"
 #include "simulator/balance/scenario.hpp"
 #include "simulator/membership/modes.hpp"
 #include "simulator/membership/scenario.hpp"

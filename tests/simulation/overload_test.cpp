@@ -81,6 +81,6 @@ TEST_CASE("in call graphs under overload, goodput is at least 85%") {
       graph.load = load;
       graph.warm_up = 2s;
       graph.lasts = 6s;
-      CHECK(graph_world(graph, *find_graph_contender("troupe").value(), 1).run().goodput >= 0.85);
+      CHECK(graph_world(graph, *find_graph_policy("troupe").value(), 1).run().goodput >= 0.85);
     }
 }

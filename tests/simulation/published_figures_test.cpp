@@ -1,4 +1,4 @@
-// What was published of the contenders, in the simulator: order, and ratios within a factor, as machines and
+// What was published of the policies, in the simulator: order, and ratios within a factor, as machines and
 // antagonists are others. The figures themselves are in the scenarios' files.
 #include <algorithm>
 #include <array>
@@ -25,7 +25,7 @@ constexpr std::size_t seeds = 1;
 constexpr std::size_t seeds = 3;
 #endif
 
-/// Figures of contenders in the cells of a scenario's file, over the seeds, from runs of at most `lasts`.
+/// Figures of policies in the cells of a scenario's file, over the seeds, from runs of at most `lasts`.
 class published {
  public:
   published(const std::string& name, duration lasts) {
@@ -35,7 +35,7 @@ class published {
     REQUIRE(read);
     cells = std::move(*read);
     for (auto& each : cells) {
-      each.contenders.clear();
+      each.policies.clear();
       each.lasts = std::min(each.lasts, lasts);
     }
   }

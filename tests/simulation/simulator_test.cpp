@@ -3,7 +3,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <filesystem>
-#include <simulator/balance/tournament.hpp>
+#include <simulator/balance/comparison.hpp>
 #include <simulator/balance/world.hpp>
 #include <simulator/chart.hpp>
 #include <simulator/scenario_files.hpp>
@@ -23,7 +23,7 @@ namespace {
 class hesitant : public at_random {
  public:
   using at_random::at_random;
-  std::optional<server_index> choose(const errand& what, time_point now) override {
+  std::optional<server_index> choose(const pick_request& what, time_point now) override {
     if (now >= until_ && std::exchange(held_, false)) return at_random::choose(what, now);
     if (!std::exchange(held_, true)) until_ = now + 1ms;
     return std::nullopt;
@@ -342,20 +342,20 @@ TEST_CASE("every scenario in the tree can be read, and only names figures that t
     brief.warm_up = brief.lasts / 10;
     const auto came = play(brief);
     for (const auto& each : brief.figures) CHECK_MESSAGE(came.figures.contains(each), each);
-    for (const auto& each : brief.aims) CHECK_MESSAGE(came.figures.contains(each.figure), each.figure);
+    for (const auto& each : brief.thresholds) CHECK_MESSAGE(came.figures.contains(each.figure), each.figure);
   }
   CHECK(!find_scenarios("balance", "nonsense"));
 }
 
 TEST_CASE("aims are judged against another policy, the best published one, and another cell") {
   cell_result calm{{.cell = "calm"}, {}}, busy{{.cell = "busy"}, {}};
-  calm.standings = {{.contender = "dynamic_score", .figures = {{"p99_ms", 100.}}},
-                    {.contender = "c3", .figures = {{"p99_ms", 120.}}},
-                    {.contender = "oracle", .figures = {{"p99_ms", 50.}}}};
-  busy.standings = {{.contender = "dynamic_score", .figures = {{"p99_ms", 106.}}}};
+  calm.standings = {{.policy = "dynamic_score", .figures = {{"p99_ms", 100.}}},
+                    {.policy = "c3", .figures = {{"p99_ms", 120.}}},
+                    {.policy = "oracle", .figures = {{"p99_ms", 50.}}}};
+  busy.standings = {{.policy = "dynamic_score", .figures = {{"p99_ms", 106.}}}};
   const std::vector<const cell_result*> file{&calm, &busy};
-  using state = enum verdict_on_aim::state;
-  const auto verdict = [&](const cell_result& cell, const aim& wanted) {
+  using state = enum threshold_result::state;
+  const auto verdict = [&](const cell_result& cell, const threshold& wanted) {
     return judge(file, cell, wanted).state;
   };
   CHECK(verdict(calm, {.figure = "p99_ms", .factor = .85, .times = "best_published"}) == state::met);
@@ -364,7 +364,7 @@ TEST_CASE("aims are judged against another policy, the best published one, and a
   CHECK(verdict(calm, {.figure = "p99_ms", .factor = 1, .times = "nobody"}) == state::unknown);
   CHECK(verdict(busy, {.figure = "p99_ms", .factor = 1.05, .times = "dynamic_score", .cell = "calm"}) ==
         state::missed);
-  CHECK(verdict(busy, {.figure = "p99_ms", .factor = 100, .is = aim::side::at_least}) == state::met);
+  CHECK(verdict(busy, {.figure = "p99_ms", .factor = 100, .is = threshold::side::at_least}) == state::met);
 }
 
 TEST_CASE("a picture has a curve and a legend for each of its series") {

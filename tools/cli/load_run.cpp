@@ -164,7 +164,7 @@ void load_run::conclude(std::vector<std::string> complaints) const {
                            simulator::scale::logarithmic,
                            {times_by_nines("in all", all().times)}};
     for (const auto& [name, counted] : replicas_) drawn.curves.push_back(times_by_nines(name, counted.times));
-    if (const auto written = write_picture(drawn, options_.chart_file); !written)
+    if (const auto written = write_chart(drawn, options_.chart_file); !written)
       complaints.push_back(written.error().text);
   }
   for (const auto& expected : options_.expected)

@@ -1,6 +1,6 @@
 # The simulator: virtual clusters of the real cores. A library that tests and the command link, and a small
 # program of its own that needs neither CAF nor Cap'n Proto.
-file(GLOB contenders CONFIGURE_DEPENDS balance/contenders/*.cpp)
+file(GLOB contenders CONFIGURE_DEPENDS balance/baselines/*.cpp)
 # Each has a `node` and rates of its own, so that they do not go into one translation unit (presets asan, tsan).
 set_source_files_properties(${contenders} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 file(GLOB graphs CONFIGURE_DEPENDS graphs/*.cpp)
@@ -14,8 +14,8 @@ add_library(troupe_simulator STATIC
   balance/scenario.cpp
   balance/scenario_file.cpp
   balance/server.cpp
-  balance/tournament.cpp
-  balance/tournament_report.cpp
+  balance/comparison.cpp
+  balance/comparison_report.cpp
   balance/world.cpp
   balance/world_arrivals.cpp
   balance/fault_injection.cpp

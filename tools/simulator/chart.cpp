@@ -142,7 +142,7 @@ std::string draw(const chart& what) {
   return out.str();
 }
 
-result<void> write_picture(const chart& what, const std::filesystem::path& file) {
+result<void> write_chart(const chart& what, const std::filesystem::path& file) {
   std::ofstream out(file);
   out << draw(what);
   out.flush();

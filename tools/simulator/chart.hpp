@@ -26,6 +26,6 @@ struct chart {
 /// The document. Without any point: axes only.
 std::string draw(const chart& what);
 /// Errors: unavailable naming the file.
-result<void> write_picture(const chart& what, const std::filesystem::path& file);
+result<void> write_chart(const chart& what, const std::filesystem::path& file);
 
 }  // namespace troupe::simulator

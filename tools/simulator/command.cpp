@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "../lib/number_between.hpp"
-#include "balance/contenders/dynamic_score.hpp"
+#include "balance/baselines/dynamic_score.hpp"
 #include "balance/recorded.hpp"
-#include "balance/tournament.hpp"
+#include "balance/comparison.hpp"
 #include "graphs/random_graph.hpp"
 #include "graphs/trial.hpp"
 #include "membership/modes.hpp"
@@ -34,7 +34,7 @@ struct wishes {
   bool quick = false;
   bool table = false;
   std::string format = "table";
-  std::string pictures;
+  std::string chart_dir;
   std::string traffic;
   double pace = 1;
 };
@@ -81,7 +81,7 @@ std::vector<std::uint64_t> seeds_of(const wishes& what) {
 
 template <class Results>
 void draw(const Results& results, const wishes& what) {
-  if (!what.pictures.empty()) take(write_pictures(results, what.pictures));
+  if (!what.chart_dir.empty()) take(write_charts(results, what.chart_dir));
 }
 
 template <class Results, class Options>
@@ -91,9 +91,9 @@ void show(const Results& results, const Options& how, const wishes& what) {
   if (what.format == "json" && what.table) std::fputs(table(results).c_str(), stderr);
 }
 
-tournament_options tournament_of(const wishes& what) {
-  tournament_options how;
-  how.contenders = what.columns;
+comparison_options comparison_of(const wishes& what) {
+  comparison_options how;
+  how.policies = what.columns;
   how.settings = read_settings(what.settings, read_setting);
   how.threads = what.threads;
   how.shorten = what.quick ? quick_share : 1;
@@ -102,10 +102,10 @@ tournament_options tournament_of(const wishes& what) {
 }
 
 void hold_traffic(const wishes& what, const recorded_traffic& recorded) {
-  auto how = tournament_of(what);
+  auto how = comparison_of(what);
   how.shorten = 1;
-  if (how.contenders.empty()) how.contenders = built_in_policies();
-  auto results = take(hold_tournament({take(scenario_of(recorded, what.pace))}, how));
+  if (how.policies.empty()) how.policies = built_in_policies();
+  auto results = take(run_comparison({take(scenario_of(recorded, what.pace))}, how));
   rank(results.front());
   const bool as_json = what.format == "json";
   if (as_json) std::fputs(json(results, how).c_str(), stdout);
@@ -116,8 +116,8 @@ void hold_traffic(const wishes& what, const recorded_traffic& recorded) {
 void hold_balance(const wishes& what, traffic_reader read) {
   if (!what.traffic.empty()) return hold_traffic(what, read(what.traffic));
   auto cells = read_all("balance", what.scenarios, read_scenario);
-  const auto how = tournament_of(what);
-  const auto results = take(hold_tournament(std::move(cells), how));
+  const auto how = comparison_of(what);
+  const auto results = take(run_comparison(std::move(cells), how));
   draw(results, what);
   show(results, how, what);
 }
@@ -157,7 +157,7 @@ void hold_membership(const wishes& what) {
 void surge_random_graphs(const wishes& what) {
   const auto rule = what.columns.empty() ? "troupe" : what.columns.front();
   const auto told =
-      run_random_graphs(what.first_seed, what.schedules, what.threads, *take(find_graph_contender(rule)));
+      run_random_graphs(what.first_seed, what.schedules, what.threads, *take(find_graph_policy(rule)));
   std::printf("%llu random graphs, each with a surge; back to normal after %.1f s at the latest\n",
               static_cast<unsigned long long>(told.runs), told.longest_s);
   if (told.stayed > 0)
@@ -168,7 +168,7 @@ void surge_random_graphs(const wishes& what) {
 void hold_graphs(const wishes& what) {
   if (what.schedules > 0) return surge_random_graphs(what);
   graph_trial_options how;
-  how.contenders = what.columns;
+  how.policies = what.columns;
   how.threads = what.threads;
   how.seeds = seeds_of(what);
   show(take(hold_graph_trials(read_all("graphs", what.scenarios, read_graph_scenario), how)), how, what);
@@ -190,8 +190,8 @@ void add_common(CLI::App* command, const std::shared_ptr<wishes>& what) {
   command->add_option("-o,--output", what->format, "table or json")->check(CLI::IsMember({"table", "json"}));
 }
 
-void add_pictures(CLI::App* command, const std::shared_ptr<wishes>& what) {
-  command->add_option("--pictures", what->pictures, "writes SVG files there")->type_name("FOLDER");
+void add_chart_option(CLI::App* command, const std::shared_ptr<wishes>& what) {
+  command->add_option("--pictures", what->chart_dir, "writes SVG files there")->type_name("FOLDER");
 }
 
 }  // namespace
@@ -207,7 +207,7 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
       ->allow_extra_args(false)
       ->type_name("NAME");
   add_common(command, what);
-  add_pictures(command, what);
+  add_chart_option(command, what);
   command->add_flag("--quick", what->quick, "one seed, a fifth of the time where nothing happens at set times");
   command->add_option("--set", what->settings,
                    "an option of balance, for ours, or of retry or routing, for the whole router: "
@@ -246,7 +246,7 @@ void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
       ->check(CLI::IsMember({"ours", "memberlist", "swim"}))
       ->type_name("NAME");
   add_common(command, what);
-  add_pictures(command, what);
+  add_chart_option(command, what);
   command->add_flag("--quick", what->quick, "one seed, and only clusters of up to 200 nodes");
   command->add_option("--schedules", what->schedules,
                    "instead: so many schedules of random faults, from --first-seed on; the first that breaks "

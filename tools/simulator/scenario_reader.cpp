@@ -25,12 +25,12 @@ void complaints::add(const std::string& path, const std::string& what) {
   first = error{code::invalid_argument, file + where + ": " + what};
 }
 
-aim read_aim(section& from, std::string of) {
-  aim it;
+threshold read_threshold(section& from, std::string of) {
+  threshold it;
   it.of = std::move(of);
   from.text("figure", it.figure);
   from.text("of", it.of);
-  if (from.has("at_least")) it.is = aim::side::at_least;
+  if (from.has("at_least")) it.is = threshold::side::at_least;
   from.number("at_most", it.factor, 0, 1e9);
   from.number("at_least", it.factor, 0, 1e9);
   from.text("times", it.times);

@@ -213,7 +213,7 @@ class section {
 };
 
 /// An [[aim]]; `of` is whose figure is meant unless it says so.
-aim read_aim(section& from, std::string of);
+threshold read_threshold(section& from, std::string of);
 
 /// One cell of a file.
 struct cell_place {

@@ -4,24 +4,24 @@
 
 namespace troupe::simulator {
 
-const char* name_of(enum verdict_on_aim::state state) {
+const char* name_of(enum threshold_result::state state) {
   switch (state) {
-    case verdict_on_aim::state::met:
+    case threshold_result::state::met:
       return "met";
-    case verdict_on_aim::state::missed:
+    case threshold_result::state::missed:
       return "missed";
-    case verdict_on_aim::state::unknown:
+    case threshold_result::state::unknown:
       return "unknown";
   }
   return "unknown";
 }
 
-verdict_on_aim judge(const aim& wanted, const figure_lookup& figure) {
+threshold_result judge(const threshold& wanted, const figure_lookup& figure) {
   const auto own = figure(wanted.of, wanted.figure, {});
   const auto other =
       wanted.times.empty() ? std::optional<double>(1) : figure(wanted.times, wanted.figure, wanted.cell);
-  const bool at_most = wanted.is == aim::side::at_most;
-  verdict_on_aim into;
+  const bool at_most = wanted.is == threshold::side::at_most;
+  threshold_result into;
   into.text =
       wanted.of + " " + wanted.figure + " " + shown(own) + (at_most ? " <= " : " >= ") + shown(wanted.factor);
   if (!wanted.times.empty()) into.text += " x " + wanted.times + " " + shown(other);
@@ -31,7 +31,7 @@ verdict_on_aim judge(const aim& wanted, const figure_lookup& figure) {
   const double bound = wanted.factor * *other + (at_most ? wanted.plus : -wanted.plus);
   if (!wanted.times.empty() || wanted.plus > 0) into.text += " = " + shown(bound);
   const bool met = at_most ? *own <= bound : *own >= bound;
-  into.state = met ? verdict_on_aim::state::met : verdict_on_aim::state::missed;
+  into.state = met ? threshold_result::state::met : threshold_result::state::missed;
   return into;
 }
 

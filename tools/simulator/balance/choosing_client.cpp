@@ -5,8 +5,8 @@
 
 namespace troupe::simulator {
 
-choosing_client::choosing_client(const scenario& what, std::unique_ptr<contender> chooser, stage& on)
-    : what_(what), chooser_(std::move(chooser)), stage_(on) {}
+choosing_client::choosing_client(const scenario& what, std::unique_ptr<policy> chooser, client_host& on)
+    : what_(what), chooser_(std::move(chooser)), host_(on) {}
 
 std::uint32_t choosing_client::begin(const order& what, time_point now) {
   std::uint32_t slot = 0;
@@ -36,16 +36,16 @@ void choosing_client::place_or_hold(std::uint32_t slot, time_point now) {
   if (place(slot, now) == placed::yes) return;
   slots_[slot].now = pending::phase::held;
   held_.push_back(slot);
-  stage_.wake_at(std::max(chooser_->held_until(), now + 10us));
+  host_.wake_at(std::max(chooser_->held_until(), now + 10us));
 }
 
 choosing_client::placed choosing_client::place(std::uint32_t slot, time_point now) {
   pending& it = slots_[slot];
-  it.what.what.candidates = stage_.candidates(it.what.ref);
-  if (it.what.what.candidates.empty()) return stage_.wake_at(now + 10ms), placed::no;
+  it.what.what.candidates = host_.candidates(it.what.ref);
+  if (it.what.what.candidates.empty()) return host_.wake_at(now + 10ms), placed::no;
   const auto chosen = chooser_->choose(it.what.what, now);
   chooser_->probe(now, probes_);
-  for (const auto whom : probes_) stage_.probe(whom);
+  for (const auto whom : probes_) host_.probe(whom);
   probes_.clear();
   if (!chosen) return placed::no;
   it.now = pending::phase::under_way;
@@ -53,10 +53,10 @@ choosing_client::placed choosing_client::place(std::uint32_t slot, time_point no
   it.sent = now;
   ++it.tries;
   const auto which = it.tries > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first;
-  it.sent_as = stage_.transmit(it.what.ref, it.at, slot, which,
-                               it.what.what.after == errand::again::bounced ? 0 : chooser_->bounce_at());
+  it.sent_as = host_.transmit(it.what.ref, it.at, slot, which,
+                               it.what.what.after == pick_request::again::bounced ? 0 : chooser_->bounce_at());
   if (what_.attempt_timeout > duration{0}) {
-    if (timers_.empty()) stage_.wake_at(now + what_.attempt_timeout);
+    if (timers_.empty()) host_.wake_at(now + what_.attempt_timeout);
     timers_.push_back({now + what_.attempt_timeout, slot, it.life, it.tries});
   }
   return placed::yes;
@@ -72,7 +72,7 @@ bool choosing_client::repeats(const pending& it, time_point now) const {
 
 void choosing_client::finish(std::uint32_t slot, ending how) {
   pending& it = slots_[slot];
-  stage_.finish(it.what.ref, how, it.at);
+  host_.finish(it.what.ref, how, it.at);
   it.now = pending::phase::free;
   ++it.life;
   free_.push_back(slot);
@@ -83,7 +83,7 @@ void choosing_client::answered(std::uint64_t tag, server_index, const reply& cam
   pending& it = slots_[slot];
   attempt_over(it, came.how, came.load, now);
   if (came.how == ending::bounced) {
-    it.what.what.after = errand::again::bounced;
+    it.what.what.after = pick_request::again::bounced;
     --it.tries;
     return place_or_hold(slot, now);
   }
@@ -97,7 +97,7 @@ void choosing_client::expired(std::uint32_t slot, time_point now) {
     held_.erase(std::find(held_.begin(), held_.end(), slot));
   } else {
     attempt_over(it, ending::timed_out, nullptr, now);
-    stage_.withdraw(it.sent_as);
+    host_.withdraw(it.sent_as);
   }
   finish(slot, ending::timed_out);
 }
@@ -121,13 +121,13 @@ void choosing_client::wake(time_point now) {
     if (it.life != due.life || it.tries != due.tries || it.now != pending::phase::under_way) continue;
     if (!repeats(it, now)) continue;
     attempt_over(it, ending::timed_out, nullptr, now);
-    stage_.withdraw(it.sent_as);
+    host_.withdraw(it.sent_as);
     place_or_hold(due.slot, now);
   }
-  if (!timers_.empty()) stage_.wake_at(timers_.front().due);
+  if (!timers_.empty()) host_.wake_at(timers_.front().due);
   while (!held_.empty()) {
     if (place(held_.front(), now) == placed::no)
-      return stage_.wake_at(std::max(chooser_->held_until(), now + 10us));
+      return host_.wake_at(std::max(chooser_->held_until(), now + 10us));
     held_.pop_front();
   }
 }

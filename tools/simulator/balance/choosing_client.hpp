@@ -1,4 +1,4 @@
-// The plainest of routers around a contender: it sends a request where the contender says, and at most
+// The plainest of routers around a policy: it sends a request where the policy says, and at most
 // repeats it at once and without a budget, as the scenario asks for.
 #pragma once
 
@@ -12,7 +12,7 @@ namespace troupe::simulator {
 
 class choosing_client : public client {
  public:
-  choosing_client(const scenario& what, std::unique_ptr<contender> chooser, stage& on);
+  choosing_client(const scenario& what, std::unique_ptr<policy> chooser, client_host& on);
 
   std::uint32_t begin(const order& what, time_point now) override;
   void answered(std::uint64_t tag, server_index from, const reply& came, time_point now) override;
@@ -53,14 +53,14 @@ class choosing_client : public client {
   void finish(std::uint32_t slot, ending how);
 
   const scenario& what_;
-  std::unique_ptr<contender> chooser_;
-  stage& stage_;
+  std::unique_ptr<policy> chooser_;
+  client_host& host_;
   std::vector<pending> slots_;
   std::vector<std::uint32_t> free_;
   std::deque<std::uint32_t> held_;
   std::deque<timer> timers_;
   std::vector<server_index> probes_;
-  std::vector<std::uint8_t> known_;  // by server: announced to the contender
+  std::vector<std::uint8_t> known_;  // by server: announced to the policy
 };
 
 }  // namespace troupe::simulator

@@ -1,6 +1,6 @@
-// A router as the simulated world sees it: it is handed requests and news, and acts on a stage.
+// A router as the simulated world sees it: it is handed requests and news, and acts on a client_host.
 //
-// Two kinds take part: choosing_client around a contender, which places one attempt (or repeats it naively),
+// Two kinds take part: choosing_client around a policy, which places one attempt (or repeats it naively),
 // and routing_client around router::router_core with all it does.
 #pragma once
 
@@ -11,16 +11,16 @@
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/idempotency.hpp>
 
-#include "contender.hpp"
+#include "policy.hpp"
 #include "request_table.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {
 
 /// What a client may do. Nothing in here calls back into the client.
-class stage {
+class client_host {
  public:
-  virtual ~stage() = default;
+  virtual ~client_host() = default;
   /// Sends the request; `tag` comes back with the answer, and so does the request where it meets `bounce_at`
   /// others or more; 0: never.
   virtual attempt_ref transmit(request_ref what, server_index to, std::uint64_t tag, rpc::attempt_kind which,
@@ -47,7 +47,7 @@ struct reply {
 /// A request as a client is handed it.
 struct order {
   request_ref ref;
-  errand what;
+  pick_request what;
   time_point deadline{};
   rpc::criticality criticality = rpc::criticality::normal;
   double level = 0;

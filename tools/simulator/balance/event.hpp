@@ -7,7 +7,7 @@
 
 namespace troupe::simulator {
 
-struct happening {
+struct balance_event {
   enum class kind : std::uint8_t {
     request_arrives,    // the next one, at a router
     follow_up_arrives,  // subject: its index in arrival_model::follow_ups
@@ -23,7 +23,7 @@ struct happening {
     probe_answered,     // subject: probe slot
     client_wakes,       // subject: router
     speed_changes,      // subject: server
-    trouble_changes,    // subject: index into the timeline
+    incident_changes,    // subject: index into the timeline
     ticks,              // every 10 ms
     keep_alive,         // every 250 ms
   };
@@ -32,6 +32,6 @@ struct happening {
   std::uint32_t detail = 0;
 };
 
-using happenings = event_queue<happening>;
+using balance_event_queue = event_queue<balance_event>;
 
 }  // namespace troupe::simulator

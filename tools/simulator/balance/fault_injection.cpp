@@ -9,50 +9,50 @@ void world::add(duration at, change::kind what, server_index server, double valu
   timeline_.push_back({at, what, server, value});
 }
 
-void world::plan_troubles() {
+void world::schedule_incidents() {
   for (const auto& each : what_.incidents) plan(each);
   std::stable_sort(timeline_.begin(), timeline_.end(),
                    [](const change& one, const change& other) { return one.at < other.at; });
   for (std::uint32_t k = 0; k < timeline_.size(); ++k)
-    next_.push(start_ + timeline_[k].at, {happening::kind::trouble_changes, k});
+    next_.push(start_ + timeline_[k].at, {balance_event::kind::incident_changes, k});
 }
 
 void world::plan(const incident& what) {
   using kind = change::kind;
   const auto notice = what_.network.notice;
   for (server_index i = what.first; i <= what.last; ++i) switch (what.kind) {
-      case trouble::slow:
+      case incident_kind::slow:
         add(what.from, kind::factor, i, what.speed);
         add(what.until, kind::factor, i, 1 / what.speed);
         break;
-      case trouble::sinkhole:
-      case trouble::frozen: {
-        const auto which = what.kind == trouble::frozen ? kind::frozen : kind::sinkhole;
+      case incident_kind::sinkhole:
+      case incident_kind::frozen: {
+        const auto which = what.kind == incident_kind::frozen ? kind::frozen : kind::sinkhole;
         add(what.from, which, i, 1);
         add(what.until, which, i, 0);
         break;
       }
-      case trouble::down:
+      case incident_kind::down:
         add(what.from, kind::down, i);
         add(what.from + notice, kind::told_left, i);
         add(what.until, kind::up, i);
         add(what.until + notice, kind::told_appeared, i);
         break;
-      case trouble::outlier:
+      case incident_kind::outlier:
         add(what.from, kind::stumble, i, to_seconds(what.takes));
         break;
-      case trouble::fails_method:
+      case incident_kind::fails_method:
         add(what.from, kind::method, i, what.method);
         add(what.until, kind::method, i, ~0u);
         break;
-      case trouble::appears:
+      case incident_kind::appears:
         places_[i].present = false;
         places_[i].factor = what.speed;
         add(what.from, kind::up, i);
         add(what.from + notice, kind::told_appeared, i);
         add(what.until, kind::factor, i, 1 / what.speed);
         break;
-      case trouble::restart: {
+      case incident_kind::restart: {
         const auto from = what.from + (i - what.first) * what.every;
         const auto back = from + what.drain + what.gone;
         add(from + notice, kind::told_draining, i);
@@ -160,7 +160,7 @@ void world::draw_speed(server_index which) {
   if (model.every_max > duration{0})
     next_.push(
         now_ + from_seconds(at.speeds.between(to_seconds(model.every_min), to_seconds(model.every_max))),
-        {happening::kind::speed_changes, which});
+        {balance_event::kind::speed_changes, which});
   set_speed(which);
 }
 

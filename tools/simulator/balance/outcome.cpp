@@ -86,8 +86,8 @@ double recovery(const scenario& what, const series& over_time) {
   constexpr std::size_t second = 10;
   double longest = 0;
   for (const auto& each : what.incidents) {
-    if (each.kind == trouble::restart) continue;
-    const auto end = each.kind == trouble::outlier ? each.from + each.takes : each.until;
+    if (each.kind == incident_kind::restart) continue;
+    const auto end = each.kind == incident_kind::outlier ? each.from + each.takes : each.until;
     if (end <= duration{0} || end >= what.lasts) continue;
     const auto start = static_cast<std::size_t>(end / series::step);
     double waited = to_seconds(what.lasts - end);
@@ -117,7 +117,7 @@ double share_spread(const series& over_time) {
 
 }  // namespace
 
-outcome conclude(const scenario& what, const std::vector<sample>& samples, const tally& counted,
+outcome conclude(const scenario& what, const std::vector<sample>& samples, const run_counters& counted,
                  series over_time) {
   outcome into;
   add_figures(what, samples, over_time, what.warm_up, what.lasts, "", into);

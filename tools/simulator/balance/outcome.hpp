@@ -12,7 +12,7 @@
 
 #include <troupe/rpc/criticality.hpp>
 
-#include "contender.hpp"
+#include "policy.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {
@@ -28,7 +28,7 @@ struct sample {
   bool modest = false;  // of a router that has no share of its own in `arrivals.shares`
 };
 
-/// Per 100 ms and server, row by row: what pictures and recovery times are made of.
+/// Per 100 ms and server, row by row: what charts and recovery times are made of.
 struct series {
   static constexpr duration step = 100ms;
   std::uint32_t servers = 0;
@@ -40,7 +40,7 @@ struct series {
 };
 
 /// Whole-run counts, after the warm-up.
-struct tally {
+struct run_counters {
   std::uint64_t requests = 0, attempts = 0, refused = 0, probes = 0, bounced = 0;
   std::uint64_t repeats = 0;                      // executions of a request beyond its first
   double most_in_flight = 0, mean_in_flight = 0;  // summed over the samples
@@ -62,7 +62,7 @@ struct outcome {
   bool operator==(const outcome& other) const { return figures == other.figures; }
 };
 
-outcome conclude(const scenario& what, const std::vector<sample>& samples, const tally& counted,
+outcome conclude(const scenario& what, const std::vector<sample>& samples, const run_counters& counted,
                  series over_time);
 
 }  // namespace troupe::simulator

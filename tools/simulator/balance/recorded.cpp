@@ -33,7 +33,7 @@ std::vector<double> recorded_speeds(const recorded_traffic& of) {
 }
 
 std::string policy_of(const standing& who) {
-  return who.contender.substr(who.contender.starts_with(built_in) ? built_in.size() : 0);
+  return who.policy.substr(who.policy.starts_with(built_in) ? built_in.size() : 0);
 }
 
 /// Less is better.
@@ -117,7 +117,7 @@ std::string advice(const cell_result& ranked, const std::string& declared_policy
   if (usual_will_do)
     return text + "none is more than 5% better than " + usual + ", which it has unless told otherwise\n";
   text += "best: " + policy_of(best);
-  if (best.contender.starts_with(built_in))
+  if (best.policy.starts_with(built_in))
     text += " (troupe policy " + what.file + " " + policy_of(best) + ")";
   if (keeps_keys(usual) && !keeps_keys(policy_of(best)))
     text += "\nbut its interface asks for " + usual +

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "tournament.hpp"
+#include "comparison.hpp"
 
 namespace troupe::simulator {
 
@@ -26,7 +26,7 @@ struct recorded_traffic {
 /// actors.
 result<scenario> scenario_of(recorded_traffic recorded, double pace);
 
-/// As contenders: "troupe:round_robin".
+/// As policies: "troupe:round_robin".
 std::vector<std::string> built_in_policies();
 
 /// The best first: by errors, in whole tenths of a percent, then by p99.

@@ -15,7 +15,7 @@
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/idempotency.hpp>
 
-#include "contender.hpp"
+#include "policy.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {
@@ -67,7 +67,7 @@ struct attempt {
   rpc::advice advice = rpc::advice::may_retry;  // of a refusal
 };
 
-class ledger {
+class request_table {
  public:
   std::uint32_t open_request() { return open(requests_, free_requests_); }
   /// Its client is done with it.

@@ -3,14 +3,14 @@
 #include <string>
 #include <utility>
 
-#include "contenders/dynamic_score.hpp"
+#include "baselines/dynamic_score.hpp"
 
 namespace troupe::simulator {
 
-routing_client::routing_client(const scenario& what, const contest& of, std::uint64_t seed, stage& on,
+routing_client::routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on,
                                time_point now)
     : what_(what),
-      stage_(on),
+      host_(on),
       zones_(of.zones),
       core_(options_with(of.settings).value(), {1 + of.router + 1'000'000}, "eu/a", seed, now),
       service_(core_.intern("sim.Service")),
@@ -112,23 +112,23 @@ void routing_client::perform() {
     if (const auto* sent = std::get_if<router::transmit>(&wanted)) {
       pending& it = pending_of(sent->call);
       it.last = index_of(sent->to);
-      it.attempts[(sent->attempt.value & 15) - 1] = stage_.transmit(
+      it.attempts[(sent->attempt.value & 15) - 1] = host_.transmit(
           it.what, it.last, sent->attempt.value,
           sent->number > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first, sent->bounce_at);
     } else if (const auto* off = std::get_if<router::withdraw>(&wanted)) {
-      stage_.withdraw(
+      host_.withdraw(
           pending_of(router::router_core::call_of(off->attempt)).attempts[(off->attempt.value & 15) - 1]);
     } else if (const auto* asked = std::get_if<router::probe>(&wanted)) {
-      stage_.probe(index_of(asked->to));
+      host_.probe(index_of(asked->to));
     } else if (const auto* done = std::get_if<router::finish>(&wanted)) {
       const pending& it = pending_of(done->call);
       const bool good = done->winner && done->winner != failing_;
       const bool late = !good && !done->winner && done->failure.code == code::deadline_exceeded;
-      stage_.finish(it.what, good ? ending::success : late ? ending::timed_out : ending::failure, it.last);
+      host_.finish(it.what, good ? ending::success : late ? ending::timed_out : ending::failure, it.last);
     }
   }
   out_.clear();
-  stage_.wake_at(core_.next_deadline());
+  host_.wake_at(core_.next_deadline());
 }
 
 }  // namespace troupe::simulator

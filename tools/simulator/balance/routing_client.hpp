@@ -12,7 +12,7 @@ namespace troupe::simulator {
 
 class routing_client : public client {
  public:
-  routing_client(const scenario& what, const contest& of, std::uint64_t seed, stage& on, time_point now);
+  routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on, time_point now);
 
   std::uint32_t begin(const order& what, time_point now) override;
   void answered(std::uint64_t tag, server_index from, const reply& came, time_point now) override;
@@ -46,7 +46,7 @@ class routing_client : public client {
   void perform();
 
   const scenario& what_;
-  stage& stage_;
+  client_host& host_;
   std::vector<proximity> zones_;
   router::router_core core_;
   router::service_ref service_;

@@ -131,7 +131,7 @@ struct network_model {
   duration notice = 200ms;   // until routers are told of an arrival, a departure or a draining
 };
 
-enum class trouble : std::uint8_t {
+enum class incident_kind : std::uint8_t {
   slow,          // speed times `speed`
   sinkhole,      // fails everything at once, and reports no load
   frozen,        // takes everything and answers nothing; connections stay open
@@ -144,7 +144,7 @@ enum class trouble : std::uint8_t {
 };
 
 struct incident {
-  trouble kind = trouble::slow;
+  incident_kind kind = incident_kind::slow;
   std::uint32_t first = 0, last = 0;  // servers
   duration from{0}, until{0};
   double speed = 1;
@@ -165,11 +165,11 @@ struct scenario {
   std::string file;  // its name without folder and ending
   std::string title;
   std::string cell;  // "load .7, workers 4"; empty when there is one
-  double x = 0;      // what the pictures have on their horizontal axis: the last grid value that is a number
+  double x = 0;      // what the charts have on their horizontal axis: the last grid value that is a number
   std::vector<std::string> figures{"p99_ms"};  // the table's rows: a figure, or figure@window
   std::vector<std::string> published;   // that "best_published" ranges over; empty: all but ours, oracles
-  std::vector<std::string> contenders;  // who runs; empty: everybody
-  std::vector<aim> aims;
+  std::vector<std::string> policies;  // who runs; empty: everybody
+  std::vector<threshold> thresholds;
 
   server_model servers;
   speed_model speed;
@@ -183,9 +183,9 @@ struct scenario {
 
   duration lasts = 30s;
   duration warm_up = 5s;        // ignored in the figures of the whole run
-  duration tick = 10ms;         // the interval of samples, and of the contenders' periodic work
+  duration tick = 10ms;         // the interval of samples, and of the policies' periodic work
   duration deadline = 5s;       // of a request
-  std::uint32_t attempts = 1;   // of a contender's request; the repeats are naive: at once, without a budget
+  std::uint32_t attempts = 1;   // of a policy's request; the repeats are naive: at once, without a budget
   duration attempt_timeout{0};  // after which an attempt is repeated; 0: at the deadline
   simulator::calls calls = calls::idempotent;  // for the whole router
 

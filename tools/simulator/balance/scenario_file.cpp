@@ -4,7 +4,7 @@
 #include "../admission_options.hpp"
 #include "../scenario_files.hpp"
 #include "../scenario_reader.hpp"
-#include "contenders/dynamic_score.hpp"
+#include "baselines/dynamic_score.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {
@@ -125,10 +125,10 @@ void read_incident(section& from, scenario& into) {
   incident it;
   from.choice(
       "kind", it.kind,
-      {named<trouble>{"slow", trouble::slow}, named<trouble>{"sinkhole", trouble::sinkhole},
-       named<trouble>{"frozen", trouble::frozen}, named<trouble>{"down", trouble::down},
-       named<trouble>{"outlier", trouble::outlier}, named<trouble>{"fails_method", trouble::fails_method},
-       named<trouble>{"appears", trouble::appears}, named<trouble>{"restart", trouble::restart}});
+      {named<incident_kind>{"slow", incident_kind::slow}, named<incident_kind>{"sinkhole", incident_kind::sinkhole},
+       named<incident_kind>{"frozen", incident_kind::frozen}, named<incident_kind>{"down", incident_kind::down},
+       named<incident_kind>{"outlier", incident_kind::outlier}, named<incident_kind>{"fails_method", incident_kind::fails_method},
+       named<incident_kind>{"appears", incident_kind::appears}, named<incident_kind>{"restart", incident_kind::restart}});
   if (!from.has("kind")) from.complain("this [[incident]] has no kind");
   std::vector<double> range{0, 0};
   from.numbers("servers", range, 0, into.servers.count - 1);
@@ -181,7 +181,7 @@ void check_figures(section& from, const scenario& what) {
       from.complain("there is no window '" + figure.substr(at + 1) + "' for the figure " + figure);
   };
   for (const auto& each : what.figures) check(each);
-  for (const auto& each : what.aims) check(each.figure);
+  for (const auto& each : what.thresholds) check(each.figure);
 }
 
 scenario read_cell(section& from) {
@@ -189,7 +189,7 @@ scenario read_cell(section& from) {
   from.text("title", into.title);
   from.texts("figures", into.figures);
   from.texts("published", into.published);
-  from.texts("contenders", into.contenders);
+  from.texts("contenders", into.policies);
   from.count("routers", into.routers, 1, 10'000);
   from.sub("ours").settings(into.ours, read_setting);
   if (const auto sound = options_with(into.ours); !sound) from.complain(sound.error().text);
@@ -201,7 +201,7 @@ scenario read_cell(section& from) {
   read_network(from.sub("network"), into);
   from.tables("incident", [&](section& one) { read_incident(one, into); });
   read_windows(from, into);
-  from.tables("aim", [&](section& one) { into.aims.push_back(read_aim(one, "dynamic_score")); });
+  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "dynamic_score")); });
   check_figures(from, into);
   from.done();
   const auto& kinds = into.arrivals.kinds;

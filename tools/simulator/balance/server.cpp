@@ -24,8 +24,8 @@ void take_out(std::vector<std::uint32_t>& from, std::uint32_t slot) {
 
 }  // namespace
 
-server::server(const server_model& model, server_index self, std::uint32_t routers, ledger& all,
-               happenings& next)
+server::server(const server_model& model, server_index self, std::uint32_t routers, request_table& all,
+               balance_event_queue& next)
     : model_(&model),
       self_(self),
       all_(&all),
@@ -88,7 +88,7 @@ void server::start_waiting(time_point now) {
     const auto slot = queue_.pop(now, rejected_);
     for (const auto& rejected : rejected_) {
       leave(rejected.id, admission::request_outcome::rejected);
-      next_->push(now, {happening::kind::attempt_rejected, rejected.id,
+      next_->push(now, {balance_event::kind::attempt_rejected, rejected.id,
                         static_cast<std::uint32_t>(rejected.rejection.reason)});
     }
     rejected_.clear();
@@ -116,7 +116,7 @@ void server::start(std::uint32_t slot, time_point now) {
   running_.push_back(slot);
   auto takes = from_seconds(whose.work / speed_);
   if (stumble_ > duration{0}) takes = std::exchange(stumble_, duration{0});
-  next_->push(now + takes, {happening::kind::attempt_done, slot, it.generation});
+  next_->push(now + takes, {balance_event::kind::attempt_done, slot, it.generation});
 }
 
 bool server::finish(std::uint32_t slot, time_point now) {
@@ -142,7 +142,7 @@ bool server::worked(std::uint32_t slot, time_point now) {
   it.awaiting = true;
   meter_.suspended(it.spent.worked, now);
   awaiting_.push_back(slot);
-  next_->push(now + awaits, {happening::kind::attempt_done, slot, it.generation});
+  next_->push(now + awaits, {balance_event::kind::attempt_done, slot, it.generation});
   return false;
 }
 
@@ -169,7 +169,7 @@ void server::open_stream(const item_model& items, time_point now) {
   streams_.push_back({items});
   ++open_streams_;
   next_->push(now + items.every,
-              {happening::kind::item_due, self_, static_cast<std::uint32_t>(streams_.size() - 1)});
+              {balance_event::kind::item_due, self_, static_cast<std::uint32_t>(streams_.size() - 1)});
 }
 
 void server::item_due(std::uint32_t which, time_point now) {
@@ -183,19 +183,19 @@ void server::make_item(std::uint32_t which, time_point now) {
   meter_.resumed(now);
   streams_[which].turn_began = now;
   next_->push(now + from_seconds(to_seconds(streams_[which].left.work) / speed_),
-              {happening::kind::item_made, self_, which});
+              {balance_event::kind::item_made, self_, which});
 }
 
 void server::item_made(std::uint32_t which, time_point now) {
   stream& it = streams_[which];
   if (it.left.count == 0) return;
-  if (frozen_) return next_->push(now + 10ms, {happening::kind::item_made, self_, which});
+  if (frozen_) return next_->push(now + 10ms, {balance_event::kind::item_made, self_, which});
   --busy_;
   meter_.suspended(now - it.turn_began, now);
   if (--it.left.count == 0)
     --open_streams_;
   else
-    next_->push(std::max(now, it.turn_began + it.left.every), {happening::kind::item_due, self_, which});
+    next_->push(std::max(now, it.turn_began + it.left.every), {balance_event::kind::item_due, self_, which});
   start_waiting(now);
 }
 
@@ -250,7 +250,7 @@ void server::schedule(time_point now) {
   const auto at = now + from_seconds(left / speed) + duration{1};
   if (due_ <= at && due_ >= now) return;
   due_ = at;
-  next_->push(at, {happening::kind::sharing_due, self_, ++generation_});
+  next_->push(at, {balance_event::kind::sharing_due, self_, ++generation_});
 }
 
 void server::collect(std::uint32_t generation, time_point now, std::vector<std::uint32_t>& done) {

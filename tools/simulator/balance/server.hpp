@@ -27,9 +27,9 @@ namespace troupe::simulator {
 
 class server {
  public:
-  server(const server_model& model, server_index self, std::uint32_t routers, ledger& all, happenings& next);
+  server(const server_model& model, server_index self, std::uint32_t routers, request_table& all, balance_event_queue& next);
 
-  // --- Requests, each by its attempt's slot in the ledger ----------------------------------------------
+  // --- Requests, each by its attempt's slot in the request table ---------------------------------------
 
   /// A request asks to be let in. What is not let in stays the caller's of this. REQUIRES: not frozen.
   admission::admission_decision admit(std::uint32_t slot, time_point now);
@@ -109,8 +109,8 @@ class server {
 
   const server_model* model_;
   server_index self_;
-  ledger* all_;
-  happenings* next_;
+  request_table* all_;
+  balance_event_queue* next_;
 
   std::uint32_t workers_;
   double speed_ = 1, capacity_ = 1;

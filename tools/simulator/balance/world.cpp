@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "choosing_client.hpp"
-#include "contenders/dynamic_score.hpp"
+#include "baselines/dynamic_score.hpp"
 #include "routing_client.hpp"
 
 namespace troupe::simulator {
@@ -19,8 +19,8 @@ std::uint64_t stream(std::uint64_t seed, std::uint64_t which) { return mix(seed 
 
 std::string unfit(const entrant& who, const scenario& what) {
   if (who.name == "troupe" && what.servers.group > 0) return "a call cannot be restricted to some replicas";
-  if (!what.contenders.empty() &&
-      std::find(what.contenders.begin(), what.contenders.end(), who.name) == what.contenders.end())
+  if (!what.policies.empty() &&
+      std::find(what.policies.begin(), what.policies.end(), who.name) == what.policies.end())
     return "not asked for";
   return {};
 }
@@ -62,7 +62,7 @@ world::~world() = default;
 
 result<void> world::enter(const entrant& who) {
   if (const auto sound = options_with(who.settings); !sound) return sound.error();
-  contest of{.servers = what_.servers.count,
+  policy_context of{.servers = what_.servers.count,
              .routers = what_.routers,
              .workers = what_.servers.workers,
              .deadline = what_.deadline,
@@ -82,11 +82,11 @@ result<void> world::enter(const entrant& who) {
       clients_.push_back(std::make_unique<routing_client>(what_, of, seed, *this, start_));
       continue;
     }
-    std::unique_ptr<contender> chooser;
+    std::unique_ptr<policy> chooser;
     if (who.make) {
       chooser = who.make(of, seed);
     } else {
-      auto made = make_contender(who.name, of, seed);
+      auto made = make_policy(who.name, of, seed);
       if (!made) return error{made.error().code, made.error().text + ", or troupe for the whole router"};
       chooser = std::move(*made);
     }
@@ -96,14 +96,14 @@ result<void> world::enter(const entrant& who) {
 }
 
 outcome world::run() {
-  plan_troubles();
+  schedule_incidents();
   for (server_index i = 0; i < what_.servers.count; ++i) {
     draw_speed(i);
     if (places_[i].present) tell({{}, change::kind::told_appeared, i});
   }
   keeps_alive_ = clients_.front()->wants_keep_alive();
-  next_.push(now_ + what_.tick, {happening::kind::ticks});
-  if (keeps_alive_) next_.push(now_ + keep_alive_every, {happening::kind::keep_alive});
+  next_.push(now_ + what_.tick, {balance_event::kind::ticks});
+  if (keeps_alive_) next_.push(now_ + keep_alive_every, {balance_event::kind::keep_alive});
   samples_.reserve(static_cast<std::size_t>(what_.rate_at({}) * to_seconds(what_.lasts) * 1.1));
   schedule_arrival();
   const auto end = start_ + what_.lasts;
@@ -122,44 +122,44 @@ outcome world::run() {
   return conclude(what_, samples_, counted_, std::move(over_time_));
 }
 
-void world::perform(const happening& what) {
+void world::perform(const balance_event& what) {
   switch (what.what) {
-    case happening::kind::request_arrives:
+    case balance_event::kind::request_arrives:
       return request_arrives();
-    case happening::kind::follow_up_arrives:
+    case balance_event::kind::follow_up_arrives:
       --live_;
       return begin_request(&what_.arrivals.follow_ups[what.subject]);
-    case happening::kind::attempt_arrives:
+    case balance_event::kind::attempt_arrives:
       return attempt_arrives(what.subject);
-    case happening::kind::attempt_done:
+    case balance_event::kind::attempt_done:
       return attempt_done(what.subject, what.detail);
-    case happening::kind::attempt_rejected:
+    case balance_event::kind::attempt_rejected:
       return refuse(what.subject, static_cast<admission::reject_reason>(what.detail));
-    case happening::kind::sharing_due:
+    case balance_event::kind::sharing_due:
       return sharing_due(what.subject, what.detail);
-    case happening::kind::answer_arrives:
+    case balance_event::kind::answer_arrives:
       return answer_arrives(what.subject);
-    case happening::kind::withdraw_arrives:
+    case balance_event::kind::withdraw_arrives:
       return withdraw_arrives(what.subject, what.detail);
-    case happening::kind::probe_arrives:
+    case balance_event::kind::probe_arrives:
       return probe_arrives(what.subject);
-    case happening::kind::probe_answered:
+    case balance_event::kind::probe_answered:
       return probe_answered(what.subject);
-    case happening::kind::client_wakes:
+    case balance_event::kind::client_wakes:
       if (wakes_[what.subject] > now_) return;
       wakes_[what.subject] = never;
       return with_client(what.subject, [&](client& it) { it.wake(now_); });
-    case happening::kind::speed_changes:
+    case balance_event::kind::speed_changes:
       return draw_speed(what.subject);
-    case happening::kind::item_due:
+    case balance_event::kind::item_due:
       return places_[what.subject].server.item_due(what.detail, now_);
-    case happening::kind::item_made:
+    case balance_event::kind::item_made:
       return places_[what.subject].server.item_made(what.detail, now_);
-    case happening::kind::trouble_changes:
+    case balance_event::kind::incident_changes:
       return apply(timeline_[what.subject]);
-    case happening::kind::ticks:
+    case balance_event::kind::ticks:
       return tick();
-    case happening::kind::keep_alive:
+    case balance_event::kind::keep_alive:
       return keep_alive();
   }
 }
@@ -188,7 +188,7 @@ attempt_ref world::transmit(request_ref what, server_index to, std::uint64_t tag
   ++on_the_way_[to];
   if (now_ >= start_ + what_.warm_up) ++counted_.attempts;
   ++over_time_.sent[cell_of(it)];
-  next_.push(now_ + one_way(acting_, to), {happening::kind::attempt_arrives, slot});
+  next_.push(now_ + one_way(acting_, to), {balance_event::kind::attempt_arrives, slot});
   return {slot, it.generation};
 }
 
@@ -266,7 +266,7 @@ void world::answer(std::uint32_t slot, ending how) {
     it.report = report(it.server, it.router);
     it.report.spent = it.spent;  // its own times are never late
   }
-  next_.push(now_ + one_way(it.router, it.server), {happening::kind::answer_arrives, slot});
+  next_.push(now_ + one_way(it.router, it.server), {balance_event::kind::answer_arrives, slot});
 }
 
 void world::answer_arrives(std::uint32_t slot) {
@@ -283,7 +283,7 @@ void world::withdraw(attempt_ref what) {
   attempt& it = all_.attempt(what.slot);
   it.still = attempt::wanted::no;
   next_.push(now_ + one_way(it.router, it.server),
-             {happening::kind::withdraw_arrives, what.slot, what.generation});
+             {balance_event::kind::withdraw_arrives, what.slot, what.generation});
 }
 
 void world::withdraw_arrives(std::uint32_t slot, std::uint32_t generation) {
@@ -303,7 +303,7 @@ void world::finish(request_ref what, ending how, server_index by) {
   // A follow-up counts as live until it arrives, so that the run waits for it.
   if (it.follow_up)
     next_.push(now_ + what_.arrivals.follow_ups[*it.follow_up].arrives,
-               {happening::kind::follow_up_arrives, *it.follow_up});
+               {balance_event::kind::follow_up_arrives, *it.follow_up});
   else
     --live_;
   all_.close_request(what.slot);
@@ -331,14 +331,14 @@ void world::probe(server_index whom) {
     free_probes_.pop_back();
   }
   probes_[slot] = {acting_, whom, now_, {}};
-  next_.push(now_ + one_way(acting_, whom), {happening::kind::probe_arrives, slot});
+  next_.push(now_ + one_way(acting_, whom), {balance_event::kind::probe_arrives, slot});
 }
 
 void world::probe_arrives(std::uint32_t slot) {
   probing& it = probes_[slot];
   if (!places_[it.server].present || places_[it.server].server.frozen()) return free_probes_.push_back(slot);
   it.load = report(it.server, it.router);
-  next_.push(now_ + one_way(it.router, it.server), {happening::kind::probe_answered, slot});
+  next_.push(now_ + one_way(it.router, it.server), {balance_event::kind::probe_answered, slot});
 }
 
 void world::probe_answered(std::uint32_t slot) {
@@ -359,11 +359,11 @@ rpc::load_report world::report(server_index which, std::uint32_t router) const {
 void world::wake_at(time_point when) {
   if (when >= wakes_[acting_]) return;
   wakes_[acting_] = when;
-  next_.push(std::max(when, now_), {happening::kind::client_wakes, acting_});
+  next_.push(std::max(when, now_), {balance_event::kind::client_wakes, acting_});
 }
 
 void world::tick() {
-  next_.push(now_ + what_.tick, {happening::kind::ticks});
+  next_.push(now_ + what_.tick, {balance_event::kind::ticks});
   for (std::uint32_t r = 0; r < what_.routers; ++r) with_client(r, [&](client& it) { it.tick(now_); });
   if (what_.network.report_delay > duration{0})
     for (auto& each : places_) each.server.snapshot(now_);
@@ -388,7 +388,7 @@ void world::tick() {
 }
 
 void world::keep_alive() {
-  next_.push(now_ + keep_alive_every, {happening::kind::keep_alive});
+  next_.push(now_ + keep_alive_every, {balance_event::kind::keep_alive});
   for (std::uint32_t r = 0; r < what_.routers; ++r)
     for (server_index i = 0; i < what_.servers.count; ++i)
       if (places_[i].present)

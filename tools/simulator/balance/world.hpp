@@ -1,6 +1,6 @@
 // One run: a scenario's cell, one kind of router, one seed, in virtual time.
 //
-// Arrivals, the work in them and the servers' speeds come from streams of their own, so that every contender
+// Arrivals, the work in them and the servers' speeds come from streams of their own, so that every policy
 // with the same seed meets the same requests at the same servers; only what it chooses differs.
 #pragma once
 
@@ -20,11 +20,11 @@
 
 namespace troupe::simulator {
 
-/// Who routes: a contender by name, "troupe" for the whole router, or one made by a test.
+/// Who routes: a policy by name, "troupe" for the whole router, or one made by a test.
 struct entrant {
   std::string name;
-  std::map<std::string, double> settings{};  // contest::settings
-  std::function<std::unique_ptr<contender>(const contest&, std::uint64_t seed)>
+  std::map<std::string, double> settings{};  // policy_context::settings
+  std::function<std::unique_ptr<policy>(const policy_context&, std::uint64_t seed)>
       make{};  // instead of the name
 };
 
@@ -34,14 +34,14 @@ std::string unfit(const entrant& who, const scenario& what);
 /// Errors: invalid_argument for a name that nobody has.
 result<outcome> run(const scenario& what, const entrant& who, std::uint64_t seed);
 
-class world : public stage, public truth {
+class world : public client_host, public truth {
  public:
   world(const scenario& what, std::uint64_t seed);
   ~world() override;
   world(const world&) = delete;
   world& operator=(const world&) = delete;
 
-  /// Errors: of make_contender.
+  /// Errors: of make_policy.
   result<void> enter(const entrant& who);
   /// To the end of the last request; once.
   outcome run();
@@ -86,7 +86,7 @@ class world : public stage, public truth {
     rpc::load_report load;
   };
 
-  // stage
+  // client_host
   attempt_ref transmit(request_ref what, server_index to, std::uint64_t tag, rpc::attempt_kind which,
                        std::uint32_t bounce_at) override;
   void withdraw(attempt_ref what) override;
@@ -103,7 +103,7 @@ class world : public stage, public truth {
   duration mean_work() const override { return what_.work.mean; }
 
   // What happens (world.cpp)
-  void perform(const happening& what);
+  void perform(const balance_event& what);
   void schedule_arrival();
   void request_arrives();
   /// Without `recorded`, the request is drawn.
@@ -124,7 +124,7 @@ class world : public stage, public truth {
   void keep_alive();
 
   // What goes wrong (fault_injection.cpp)
-  void plan_troubles();
+  void schedule_incidents();
   void plan(const incident& what);
   void add(duration at, change::kind what, server_index server, double value = 0);
   void apply(const change& what);
@@ -155,8 +155,8 @@ class world : public stage, public truth {
   time_point now_ = start_;
   random_source arrivals_;
   random_source levels_;
-  happenings next_;
-  ledger all_;
+  balance_event_queue next_;
+  request_table all_;
   std::vector<place> places_;
   std::vector<std::uint32_t> on_the_way_;  // by server
   std::vector<std::unique_ptr<client>> clients_;
@@ -177,7 +177,7 @@ class world : public stage, public truth {
 
   std::vector<sample> samples_;
   series over_time_;
-  tally counted_;
+  run_counters counted_;
 };
 
 }  // namespace troupe::simulator

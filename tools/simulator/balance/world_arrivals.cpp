@@ -27,7 +27,7 @@ double truncated_mean(double deviation) {
 void world::schedule_arrival() {
   if (const auto& recorded = what_.arrivals.recorded; !recorded.empty()) {
     if (arrived_ < recorded.size())
-      next_.push(start_ + recorded[arrived_].arrives, {happening::kind::request_arrives});
+      next_.push(start_ + recorded[arrived_].arrives, {balance_event::kind::request_arrives});
     return;
   }
   auto at = now_ - start_;
@@ -39,7 +39,7 @@ void world::schedule_arrival() {
     const auto step =
         what_.arrivals.steps.empty() ? what_.lasts : (at / what_.arrivals.step + 1) * what_.arrivals.step;
     if (next < step || step >= what_.lasts) {
-      if (next < what_.lasts) next_.push(start_ + next, {happening::kind::request_arrives});
+      if (next < what_.lasts) next_.push(start_ + next, {balance_event::kind::request_arrives});
       return;
     }
     at = step;

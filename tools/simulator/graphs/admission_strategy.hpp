@@ -1,4 +1,4 @@
-// Whom a replica lets in, and whose turn it is: what contenders differ in.
+// Whom a replica lets in, and whose turn it is: what policies differ in.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +26,12 @@ struct ticket {
   bool has_begun = false;  // what it asked for has been answered
 };
 
-class desk {
+class admission_strategy {
  public:
-  desk() = default;
-  desk(const desk&) = delete;
-  desk& operator=(const desk&) = delete;
-  virtual ~desk() = default;
+  admission_strategy() = default;
+  admission_strategy(const admission_strategy&) = delete;
+  admission_strategy& operator=(const admission_strategy&) = delete;
+  virtual ~admission_strategy() = default;
 
   virtual bool lets_in(const ticket& what, time_point now) = 0;
   /// Whose turn it is. Appends those that leave instead.
@@ -49,9 +49,9 @@ class desk {
   virtual void heard(service_index, double /*price*/, time_point) {}
 };
 
-struct graph_contender {
+struct graph_policy {
   std::string name;
-  std::function<std::unique_ptr<desk>(const graph_service& of, std::uint64_t seed)> make;
+  std::function<std::unique_ptr<admission_strategy>(const graph_service& of, std::uint64_t seed)> make;
   /// Callers do not ask a service whose price a request cannot pay.
   bool heeds_prices = false;
   /// Users' requests have to pass entry_limits.hpp first.
@@ -60,8 +60,8 @@ struct graph_contender {
   bool throttles = false;
 };
 
-const std::vector<graph_contender>& graph_contenders();
+const std::vector<graph_policy>& graph_policies();
 /// Errors: not_found, naming the nearest.
-result<const graph_contender*> find_graph_contender(const std::string& name);
+result<const graph_policy*> find_graph_policy(const std::string& name);
 
 }  // namespace troupe::simulator

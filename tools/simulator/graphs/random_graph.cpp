@@ -57,7 +57,7 @@ graph_scenario random_graph(std::uint64_t seed) {
 }
 
 graphs_that_stayed run_random_graphs(std::uint64_t first_seed, std::uint64_t count, unsigned threads,
-                                     const graph_contender& who) {
+                                     const graph_policy& who) {
   graphs_that_stayed told{.runs = count};
   std::mutex mutex;
   for_each_in_parallel(count, threads, [&](std::size_t at) {

@@ -19,6 +19,6 @@ struct graphs_that_stayed {
   double longest_s = 0;
 };
 graphs_that_stayed run_random_graphs(std::uint64_t first_seed, std::uint64_t count, unsigned threads,
-                                     const graph_contender& who);
+                                     const graph_policy& who);
 
 }  // namespace troupe::simulator

@@ -57,8 +57,8 @@ struct graph_scenario {
   duration deadline = 500ms;
   duration lasts = 20s;
   duration warm_up = 4s;
-  std::vector<std::string> contenders;  // empty: all
-  std::vector<aim> aims;
+  std::vector<std::string> policies;  // empty: all
+  std::vector<threshold> thresholds;
 
   /// Users' requests a second that keep the first of the services always at work.
   double capacity() const;

@@ -80,9 +80,9 @@ graph_scenario read_cell(section& from) {
   from.time("deadline", into.deadline, 1ms);
   from.time("lasts", into.lasts, 100ms);
   from.time("warm_up", into.warm_up);
-  from.texts("contenders", into.contenders);
+  from.texts("contenders", into.policies);
   read_services(from, into);
-  from.tables("aim", [&](section& one) { into.aims.push_back(read_aim(one, "troupe")); });
+  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "troupe")); });
   from.done();
   if (into.warm_up >= into.lasts) from.complain("warm_up must be less than lasts");
   return into;

@@ -39,7 +39,7 @@ std::optional<double> figure_of(const std::vector<graph_result>& all, const grap
       continue;
     for (const auto& row : one.rows)
       for (const auto& each : figures)
-        if (row.contender == who && each.name == what) return row.median.*each.value;
+        if (row.policy == who && each.name == what) return row.median.*each.value;
   }
   return std::nullopt;
 }
@@ -48,18 +48,18 @@ std::optional<double> figure_of(const std::vector<graph_result>& all, const grap
 
 result<std::vector<graph_result>> hold_graph_trials(std::vector<graph_scenario> cells,
                                                     const graph_trial_options& how) {
-  for (const auto& each : how.contenders)
-    if (const auto found = find_graph_contender(each); !found) return found.error();
+  for (const auto& each : how.policies)
+    if (const auto found = find_graph_policy(each); !found) return found.error();
   struct run {
     std::size_t cell;
-    const graph_contender* who;
+    const graph_policy* who;
     std::vector<graph_outcome> told;
   };
   std::vector<run> runs;
-  const auto& chosen = how.contenders;
+  const auto& chosen = how.policies;
   for (std::size_t i = 0; i < cells.size(); ++i)
-    for (const auto& who : graph_contenders()) {
-      const auto& wanted = chosen.empty() ? cells[i].contenders : chosen;
+    for (const auto& who : graph_policies()) {
+      const auto& wanted = chosen.empty() ? cells[i].policies : chosen;
       if (wanted.empty() || std::find(wanted.begin(), wanted.end(), who.name) != wanted.end())
         runs.push_back({i, &who, std::vector<graph_outcome>(how.seeds.size())});
     }
@@ -72,7 +72,7 @@ result<std::vector<graph_result>> hold_graph_trials(std::vector<graph_scenario> 
   for (auto& each : cells) all.push_back({std::move(each), {}, {}});
   for (const auto& each : runs) all[each.cell].rows.push_back({each.who->name, median_of(each.told)});
   for (auto& one : all)
-    for (const auto& wanted : one.cell.aims)
+    for (const auto& wanted : one.cell.thresholds)
       one.verdicts.push_back(
           judge(wanted, [&](const std::string& who, const std::string& what, const std::string& cell) {
             return figure_of(all, one, who, what, cell);
@@ -88,7 +88,7 @@ std::string table(const std::vector<graph_result>& all) {
     rows shown = {{one.cell.file + (one.cell.cell.empty() ? "" : ": " + one.cell.cell)}};
     for (const auto& each : figures) shown[0].emplace_back(each.name);
     for (const auto& row : one.rows) {
-      auto& line = shown.emplace_back(std::vector<std::string>{row.contender});
+      auto& line = shown.emplace_back(std::vector<std::string>{row.policy});
       for (const auto& each : figures) line.push_back(simulator::shown(row.median.*each.value));
     }
     text += "\n" + aligned(shown);
@@ -102,7 +102,7 @@ std::string json(const std::vector<graph_result>& all, const graph_trial_options
   for (const auto& one : all) {
     nlohmann::ordered_json cell = {{"file", one.cell.file}, {"cell", one.cell.cell}, {"seeds", how.seeds}};
     for (const auto& row : one.rows)
-      for (const auto& each : figures) cell["contenders"][row.contender][each.name] = row.median.*each.value;
+      for (const auto& each : figures) cell["contenders"][row.policy][each.name] = row.median.*each.value;
     for (const auto& each : one.verdicts)
       cell["aims"].push_back({{"aim", each.text}, {"is", name_of(each.state)}});
     cells.push_back(std::move(cell));

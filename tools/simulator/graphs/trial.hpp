@@ -14,7 +14,7 @@
 namespace troupe::simulator {
 
 struct graph_trial_options {
-  std::vector<std::string> contenders;  // empty: all
+  std::vector<std::string> policies;  // empty: all
   std::vector<std::uint64_t> seeds{1};
   unsigned threads = 1;
 };
@@ -22,14 +22,14 @@ struct graph_trial_options {
 struct graph_result {
   graph_scenario cell;
   struct row {
-    std::string contender;
+    std::string policy;
     graph_outcome median;  // each figure by itself, over the seeds
   };
   std::vector<row> rows;
-  std::vector<verdict_on_aim> verdicts;
+  std::vector<threshold_result> verdicts;
 };
 
-/// Errors: not_found for a contender that there is not.
+/// Errors: not_found for a policy that there is not.
 result<std::vector<graph_result>> hold_graph_trials(std::vector<graph_scenario> cells,
                                                     const graph_trial_options& how);
 std::string table(const std::vector<graph_result>& all);

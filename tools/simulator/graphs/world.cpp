@@ -11,7 +11,7 @@ constexpr auto normal = rpc::criticality::normal;
 
 }  // namespace
 
-graph_world::graph_world(const graph_scenario& what, const graph_contender& who, std::uint64_t seed)
+graph_world::graph_world(const graph_scenario& what, const graph_policy& who, std::uint64_t seed)
     : how_(what), who_(who), random_(seed), users_callees_(what.services.size()) {
   for (const auto& each : how_.services) {
     first_replica_.push_back(static_cast<std::uint32_t>(replicas_.size()));
@@ -83,7 +83,7 @@ void graph_world::sum_up() {
 }
 
 double graph_world::share_in_time(duration from, duration until) const {
-  tally all;
+  request_counts all;
   for (auto at = static_cast<std::size_t>(from / 100ms); at < static_cast<std::size_t>(until / 100ms); ++at) {
     all.asked += by_tenth_[at].asked;
     all.answered += by_tenth_[at].answered;

@@ -29,7 +29,7 @@ struct graph_outcome {
 
 class graph_world {
  public:
-  graph_world(const graph_scenario& what, const graph_contender& who, std::uint64_t seed);
+  graph_world(const graph_scenario& what, const graph_policy& who, std::uint64_t seed);
 
   graph_outcome run();
 
@@ -68,13 +68,13 @@ class graph_world {
     retry::throttle throttle{time_point{}};
   };
   struct replica {
-    std::unique_ptr<desk> at;
+    std::unique_ptr<admission_strategy> at;
     std::uint32_t busy = 0, in_flight = 0;
     std::deque<std::uint32_t> resumed;
     std::vector<callee> callees;  // by service
   };
   enum class event : std::uint8_t { asked, arrives, turn_ends, answered, refused, failed };
-  struct happening {
+  struct graph_event {
     event what = event::asked;
     std::uint32_t which = 0;
   };
@@ -102,10 +102,10 @@ class graph_world {
   duration draw_work(const graph_service& of);
 
   const graph_scenario& how_;
-  const graph_contender& who_;
+  const graph_policy& who_;
   std::optional<entry_limits> limits_;
   random_source random_;
-  event_queue<happening> next_;
+  event_queue<graph_event> next_;
   time_point now_{};
   std::vector<double> rates_;                 // of requests a second, by entry, but for surges
   std::vector<std::uint32_t> first_replica_;  // by service
@@ -117,10 +117,10 @@ class graph_world {
   std::vector<user_request*> free_users_;
   std::vector<std::uint32_t> turned_away_;
   std::vector<double> latencies_;
-  struct tally {
+  struct request_counts {
     std::uint64_t asked = 0, answered = 0;  // in time
   };
-  std::vector<tally> by_entry_, by_tenth_;  // of a second, when they came
+  std::vector<request_counts> by_entry_, by_tenth_;  // of a second, when they came
   std::uint64_t answered_after_warm_up_ = 0;
   duration worked_{0}, wasted_{0};
   graph_outcome told_;

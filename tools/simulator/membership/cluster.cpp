@@ -17,9 +17,9 @@ constexpr std::size_t cold_bytes = 8 << 20;
 }  // namespace
 
 cluster::cluster(const cluster_options& how)
-    : how_(how), random_(mix(how.seed)), network_(how.weather, mix(how.seed + 1)), witness_(how.watched_max) {
+    : how_(how), random_(mix(how.seed)), network_(how.conditions, mix(how.seed + 1)), checker_(how.watched_max) {
   if (network_.disturbed()) disturbed_until(never);
-  if (how.tolerant) witness_.tolerate();
+  if (how.tolerant) checker_.tolerate();
 }
 
 cluster::~cluster() = default;
@@ -73,9 +73,9 @@ void cluster::disturbed_until(time_point when) {
   forgiveness_ = 2 * bounds.longest + 60s;
 }
 
-void cluster::set_troubles(const std::vector<fault>& all) {
+void cluster::set_faults(const std::vector<fault>& all) {
   const bool before = network_.disturbed();
-  network_.set_troubles(all);
+  network_.set_faults(all);
   if (network_.disturbed()) {
     disturbed_until(never);
   } else if (before && disturbed_until_ == never) {
@@ -84,21 +84,21 @@ void cluster::set_troubles(const std::vector<fault>& all) {
       if (each.up) disturbed_until_ = std::max(disturbed_until_, each.paused_until);
   }
   for (std::uint32_t node = 0; node < size(); ++node)
-    if (nodes_[node].up) witness_.isolated(node, network_.isolated(node) ? now_ : never);
+    if (nodes_[node].up) checker_.isolated(node, network_.isolated(node) ? now_ : never);
 }
 
-void cluster::settle(std::uint32_t node, membership::actions& out, witness::arrival how) {
+void cluster::settle(std::uint32_t node, membership::actions& out, invariant_checker::arrival how) {
   auto& it = nodes_[node];
   const auto& self = it.brain->self();
   if (self.state != membership::state::left &&
       (self.incarnation != it.told_incarnation || self.document_version() != it.told_version)) {
     it.told_incarnation = self.incarnation;
     it.told_version = self.document_version();
-    witness_.own(node, self, now_);
+    checker_.own(node, self, now_);
   }
   for (const auto& event : out.events) {
     trace(event.subject.self.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
-    if (!it.leaving) witness_.observe(node, event, how, why(node), now_);
+    if (!it.leaving) checker_.observe(node, event, how, why(node), now_);
   }
   for (auto& sent : out.packets) send(node, sent);
   for (const auto& with : out.syncs) open_stream(node, with, purpose::sync, {});
@@ -106,8 +106,8 @@ void cluster::settle(std::uint32_t node, membership::actions& out, witness::arri
   counted_.notes += out.notes.size();
   if (self.state == membership::state::left && !it.leaving) {
     ++counted_.superseded;
-    witness_.break_rule(2, it.name + " stopped although nobody asked it to: " + out.end, now_);
-    witness_.stopped(node, witness::ending::left, now_);
+    checker_.break_rule(2, it.name + " stopped although nobody asked it to: " + out.end, now_);
+    checker_.stopped(node, invariant_checker::ending::left, now_);
     return end_process(node);
   }
   schedule(node);
@@ -167,20 +167,20 @@ void cluster::perform_occurrence(const occurrence& what) {
 }
 
 void cluster::run_to(time_point until) {
-  while (!queue_.empty() && queue_.next() <= until && !witness_.broken()) {
+  while (!queue_.empty() && queue_.next() <= until && !checker_.broken()) {
     const auto next = queue_.pop();
     now_ = next.at;
     ++counted_.events;
     perform_occurrence(next.what);
   }
-  if (!witness_.broken()) now_ = std::max(now_, until);
+  if (!checker_.broken()) now_ = std::max(now_, until);
 }
 
 std::optional<duration> cluster::run_until(duration limit, const std::function<bool()>& condition,
                                            duration step) {
   const auto begun = now_;
   while (!condition()) {
-    if (now_ - begun >= limit || witness_.broken()) return std::nullopt;
+    if (now_ - begun >= limit || checker_.broken()) return std::nullopt;
     run(step);
   }
   return now_ - begun;
@@ -188,7 +188,7 @@ std::optional<duration> cluster::run_until(duration limit, const std::function<b
 
 void cluster::compare_all() {
   for (std::uint32_t node = 0; node < size(); ++node)
-    if (nodes_[node].up && !nodes_[node].leaving) witness_.compare(node, *nodes_[node].brain, now_);
+    if (nodes_[node].up && !nodes_[node].leaving) checker_.compare(node, *nodes_[node].brain, now_);
 }
 
 // --- What a core costs -----------------------------------------------------------------------------------

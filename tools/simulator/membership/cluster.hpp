@@ -2,7 +2,7 @@
 //
 // Every process has a clock of its own, which starts anywhere and runs at its own rate. A process that stands
 // still keeps what arrives in its socket, as far as that has room, and reads it when it goes on. Streams have
-// latency, share their sender's uplink, and break as TCP's do. The witness is told of everything.
+// latency, share their sender's uplink, and break as TCP's do. The invariant checker is told of everything.
 //
 // One seed is one run: all draws come from generators that are seeded by it, and events of the same instant
 // happen in the order in which they were planned.
@@ -29,10 +29,10 @@ inline constexpr std::size_t packet_envelope_bytes = 28 + 40;
 
 struct cluster_options {
   membership_mode mode;
-  simulator::weather weather;
+  network_conditions conditions;
   double skew = 0;
   std::uint32_t services = 1;
-  std::size_t watched_max = 2100;  // views kept by the witness: its memory is their square
+  std::size_t watched_max = 2100;  // views kept by the invariant checker: its memory is their square
   bool tolerant = false;           // of broken rules
   std::uint64_t seed = 1;
 };
@@ -65,8 +65,8 @@ class cluster {
 
   // --- The network -------------------------------------------------------------------------------------
 
-  /// Beside the weather; replaces what was set before. Kinds: loss, delay, cut.
-  void set_troubles(const std::vector<fault>& all);
+  /// Beside the network conditions; replaces what was set before. Kinds: loss, delay, cut.
+  void set_faults(const std::vector<fault>& all);
 
   // --- Time --------------------------------------------------------------------------------------------
 
@@ -90,12 +90,12 @@ class cluster {
   /// It runs.
   const membership::swim& brain(std::uint32_t node) const { return *nodes_[node].brain; }
   node_id id(std::uint32_t node) const { return nodes_[node].id; }
-  const witness& seen_by_all() const { return witness_; }
-  witness& seen_by_all() { return witness_; }
+  const invariant_checker& seen_by_all() const { return checker_; }
+  invariant_checker& seen_by_all() { return checker_; }
   /// No packet was lost and no process stood still since then.
   bool calm_since(time_point when) const { return !ever_disturbed_ || disturbed_until_ <= when; }
-  bool agree() const { return witness_.disagreements() == 0; }
-  const network::counters& weather_counted() const { return network_.counted(); }
+  bool agree() const { return checker_.disagreements() == 0; }
+  const network::counters& network_counters() const { return network_.counted(); }
   /// Every running core against what its events said. Not while events of theirs wait for their batch.
   void compare_all();
 
@@ -187,8 +187,8 @@ class cluster {
   void trace(std::uint64_t what) { trace_ = mix(trace_ ^ what) + 1; }
 
   template <class Act>
-  void perform(std::uint32_t node, Act&& act, witness::arrival how = witness::arrival::first);
-  void settle(std::uint32_t node, membership::actions& out, witness::arrival how);
+  void perform(std::uint32_t node, Act&& act, invariant_checker::arrival how = invariant_checker::arrival::first);
+  void settle(std::uint32_t node, membership::actions& out, invariant_checker::arrival how);
   void schedule(std::uint32_t node);
   void perform_occurrence(const occurrence& what);
   void tick(std::uint32_t node, const occurrence& what);
@@ -211,7 +211,7 @@ class cluster {
   void plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes);
   void plan_replay(std::uint32_t slot, std::uint32_t to);
   void packet_comes(const occurrence& what);
-  void arrive(std::uint32_t slot, std::uint32_t to, witness::arrival how);
+  void arrive(std::uint32_t slot, std::uint32_t to, invariant_checker::arrival how);
   void release(std::uint32_t slot);
 
   // cluster_streams.cpp
@@ -228,7 +228,7 @@ class cluster {
   cluster_options how_;
   random_source random_;
   network network_;
-  witness witness_;
+  invariant_checker checker_;
   time_point now_{1h};
   event_queue<occurrence> queue_;
   std::vector<place> nodes_;

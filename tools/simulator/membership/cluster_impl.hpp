@@ -33,7 +33,7 @@ inline duration thread_cpu() {
 
 /// Calls a core and does what it wants done. Never from within another call.
 template <class Act>
-void cluster::perform(std::uint32_t node, Act&& act, witness::arrival how) {
+void cluster::perform(std::uint32_t node, Act&& act, invariant_checker::arrival how) {
   auto& it = nodes_[node];
   const bool timed = node == 0;
   const auto before = timed ? thread_cpu() : duration{0};

@@ -29,7 +29,7 @@ void cluster::send(std::uint32_t from, membership::actions::send& sent) {
   for (const auto& fact : sent.what.updates) bytes += size_bound(fact);
   counted_.largest_packet = std::max(counted_.largest_packet, bytes);
   if (bytes > how_.mode.settings.packet_bytes_max)
-    witness_.break_rule(7, nodes_[from].name + " sends a packet of " + std::to_string(bytes) + " bytes",
+    checker_.break_rule(7, nodes_[from].name + " sends a packet of " + std::to_string(bytes) + " bytes",
                         now_);
   bytes += packet_envelope_bytes;
   ++counted_.packets;
@@ -51,7 +51,7 @@ void cluster::send(std::uint32_t from, membership::actions::send& sent) {
   air_[slot] = {std::move(sent.what), from, static_cast<std::uint32_t>(bytes), 0, false};
   plan_arrival(slot, to, passage.takes);
   if (passage.twice) plan_arrival(slot, to, passage.again);
-  if (how_.weather.replayed > 0 && random_.unit() < how_.weather.replayed) plan_replay(slot, to);
+  if (how_.conditions.replayed > 0 && random_.unit() < how_.conditions.replayed) plan_replay(slot, to);
 }
 
 void cluster::plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes) {
@@ -62,7 +62,7 @@ void cluster::plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes)
 /// It comes once more, to the same process, long after it has been read.
 void cluster::plan_replay(std::uint32_t slot, std::uint32_t to) {
   ++air_[slot].copies;
-  const auto later = how_.weather.delay_max + how_.weather.late_by +
+  const auto later = how_.conditions.delay_max + how_.conditions.late_by +
                      from_seconds(to_seconds(replay_after_max) * random_.unit());
   queue_.push(now_ + later, {occurrence::kind::replay, to, slot, nodes_[to].life});
 }
@@ -88,15 +88,15 @@ void cluster::packet_comes(const occurrence& what) {
     return it.buffered.push_back(what.slot);
   }
   if (replayed) ++counted_.replays;
-  arrive(what.slot, what.node, replayed ? witness::arrival::replay : witness::arrival::first);
+  arrive(what.slot, what.node, replayed ? invariant_checker::arrival::replay : invariant_checker::arrival::first);
 }
 
-void cluster::arrive(std::uint32_t slot, std::uint32_t to, witness::arrival how) {
+void cluster::arrive(std::uint32_t slot, std::uint32_t to, invariant_checker::arrival how) {
   auto& it = nodes_[to];
   auto& packet = air_[slot];
   // What waits for its batch leaves with any call, so nothing could be said of this one.
   if (how_.mode.settings.event_interval > duration{0} || !std::exchange(packet.read, true))
-    how = witness::arrival::first;
+    how = invariant_checker::arrival::first;
   trace(static_cast<std::uint64_t>(now_.time_since_epoch().count()) ^
         static_cast<std::uint64_t>(packet.from) << 40 ^ static_cast<std::uint64_t>(to) << 20 ^ packet.bytes);
   const auto from = address_of(nodes_[packet.from].address);

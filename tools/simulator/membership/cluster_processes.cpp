@@ -49,8 +49,8 @@ void cluster::bring_up(std::uint32_t node, disk kept, new_address where) {
   it.limited = 0;
   it.brain = std::make_unique<membership::swim>(how_.mode.settings, identity{it.id, {it.epoch}}, it.name,
                                                 address_of(it.address), random_(), clock(it));
-  witness_.started(node, it.brain->self(), now_);
-  witness_.isolated(node, network_.isolated(node) ? now_ : never);
+  checker_.started(node, it.brain->self(), now_);
+  checker_.isolated(node, network_.isolated(node) ? now_ : never);
 }
 
 std::vector<membership::service_entry> cluster::offered(std::uint32_t count) const {
@@ -140,7 +140,7 @@ void cluster::crash(std::uint32_t node) {
   auto& it = nodes_[node];
   if (!it.up) return;
   ++counted_.crashes;
-  witness_.stopped(node, witness::ending::crashed, now_);
+  checker_.stopped(node, invariant_checker::ending::crashed, now_);
   end_process(node);
 }
 
@@ -180,7 +180,7 @@ void cluster::leave(std::uint32_t node, duration linger) {
   if (!it.up || it.leaving) return;
   ++counted_.leaves;
   it.leaving = true;
-  witness_.stopped(node, witness::ending::left, now_);
+  checker_.stopped(node, invariant_checker::ending::left, now_);
   perform(node,
           [](membership::swim& brain, time_point now, membership::actions& out) { brain.leave(now, out); });
   queue_.push(now_ + linger, {occurrence::kind::end, node, 0, it.life});
@@ -234,7 +234,7 @@ void cluster::read_what_waits(std::uint32_t node) {
   it.buffered_bytes = 0;
   for (const auto slot : waiting)
     if (it.life == life)
-      arrive(slot, node, witness::arrival::first);
+      arrive(slot, node, invariant_checker::arrival::first);
     else
       release(slot);
   for (const auto slot : stalled)

@@ -50,8 +50,8 @@ void cluster::open_stream(std::uint32_t from, const endpoint& to, purpose what, 
   nodes_[from].sent_bytes += opening_bytes;
   const auto target = node_at(to);
   const bool there = target != ~0u && nodes_[target].up;
-  const auto trip = target == ~0u ? std::optional(how_.weather.delay_max) : network_.stream(from, target);
-  const auto back = target == ~0u ? std::optional(how_.weather.delay_max) : network_.stream(target, from);
+  const auto trip = target == ~0u ? std::optional(how_.conditions.delay_max) : network_.stream(from, target);
+  const auto back = target == ~0u ? std::optional(how_.conditions.delay_max) : network_.stream(target, from);
   const bool blocked = nodes_[from].blocked_until > now_;
   if (blocked || !trip || !back || *trip + *back > patience)
     return queue_.push(now_ + patience, {occurrence::kind::stream_broken, from, slot, generation});

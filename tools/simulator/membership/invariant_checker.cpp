@@ -15,50 +15,50 @@ std::uint32_t millis(time_point at) { return static_cast<std::uint32_t>(at.time_
 
 }  // namespace
 
-witness::witness(std::size_t watched_max) : watched_max_(static_cast<std::uint32_t>(watched_max)) {}
+invariant_checker::invariant_checker(std::size_t watched_max) : watched_max_(static_cast<std::uint32_t>(watched_max)) {}
 
-witness::sight& witness::view::at(std::uint32_t subject) {
+invariant_checker::sight& invariant_checker::view::at(std::uint32_t subject) {
   const auto page = subject / page_size;
   if (page >= pages.size()) pages.resize(page + 1);
   if (!pages[page]) pages[page] = std::make_unique<std::array<sight, page_size>>();
   return (*pages[page])[subject % page_size];
 }
 
-const witness::sight* witness::view::find(std::uint32_t subject) const {
+const invariant_checker::sight* invariant_checker::view::find(std::uint32_t subject) const {
   const auto page = subject / page_size;
   if (page >= pages.size() || !pages[page]) return nullptr;
   return &(*pages[page])[subject % page_size];
 }
 
-std::optional<std::uint32_t> witness::node_of(node_id who) const {
+std::optional<std::uint32_t> invariant_checker::node_of(node_id who) const {
   const auto found = index_.find(who);
   if (found == index_.end()) return std::nullopt;
   return found->second;
 }
 
-std::optional<membership::state> witness::seen(std::uint32_t observer, std::uint32_t subject) const {
+std::optional<membership::state> invariant_checker::seen(std::uint32_t observer, std::uint32_t subject) const {
   const auto* held = observer < views_.size() ? views_[observer].find(subject) : nullptr;
   if (held == nullptr || !held->known) return std::nullopt;
   return held->state;
 }
 
-void witness::break_rule(int invariant, std::string text, time_point now) {
+void invariant_checker::break_rule(int invariant, std::string text, time_point now) {
   if (!broken_ && !tolerant_) broken_ = violation{invariant, std::move(text), now};
 }
 
-void witness::expect_known(std::uint32_t node, duration after, time_point now) {
+void invariant_checker::expect_known(std::uint32_t node, duration after, time_point now) {
   if (truth_[node].ghosts > 0)
     break_rule(6, "a crash is not known to all after " + format_duration(after) + ": " + disagreement(), now);
 }
 
-void witness::expect_agreement(duration after, time_point now) {
+void invariant_checker::expect_agreement(duration after, time_point now) {
   if (disagreements() > 0)
     break_rule(5, "no agreement " + format_duration(after) + " after calm: " + disagreement(), now);
 }
 
 // --- The truth -------------------------------------------------------------------------------------------
 
-void witness::started(std::uint32_t node, const membership::known_node& self, time_point now) {
+void invariant_checker::started(std::uint32_t node, const membership::known_node& self, time_point now) {
   if (node >= truth_.size()) {
     truth_.resize(node + 1);
     views_.resize(node + 1);
@@ -77,7 +77,7 @@ void witness::started(std::uint32_t node, const membership::known_node& self, ti
   announce(news_item::kind::present, node, now);
 }
 
-void witness::stopped(std::uint32_t node, ending how, time_point now) {
+void invariant_checker::stopped(std::uint32_t node, ending how, time_point now) {
   auto& it = truth_[node];
   if (!it.running) return;
   it.running = false;
@@ -92,7 +92,7 @@ void witness::stopped(std::uint32_t node, ending how, time_point now) {
   announce(news_item::kind::gone, node, now);
 }
 
-void witness::drop_view(std::uint32_t node) {
+void invariant_checker::drop_view(std::uint32_t node) {
   auto& old = views_[node];
   right_ -= old.right;
   ghosts_ -= old.ghosts;
@@ -109,7 +109,7 @@ void witness::drop_view(std::uint32_t node) {
   old = {};
 }
 
-void witness::own(std::uint32_t node, const membership::known_node& self, time_point now) {
+void invariant_checker::own(std::uint32_t node, const membership::known_node& self, time_point now) {
   auto& mine = truth_[node].lives.back();
   if (mine.standings.empty() || mine.standings.back().incarnation < self.incarnation)
     mine.standings.push_back({self.incarnation, attributes_in(self)});
@@ -130,25 +130,25 @@ void witness::own(std::uint32_t node, const membership::known_node& self, time_p
     announce(news_item::kind::document, node, now);
 }
 
-void witness::anomalous(std::uint32_t node) {
+void invariant_checker::anomalous(std::uint32_t node) {
   if (node < truth_.size()) truth_[node].anomalous = true;
 }
 
-void witness::isolated(std::uint32_t node, time_point since) {
+void invariant_checker::isolated(std::uint32_t node, time_point since) {
   auto& it = truth_[node].isolated_since;
   if (since == never || it == never) it = since;
 }
 
 // --- Agreement -------------------------------------------------------------------------------------------
 
-bool witness::is_right(const truth& subject, const sight& held) const {
+bool invariant_checker::is_right(const truth& subject, const sight& held) const {
   if (!subject.running || !held.known || held.state != state::alive) return false;
   if (held.life + 1 != subject.lives.size()) return false;
   const auto& documents = subject.lives.back().documents;
   return held.document == (documents.empty() ? 0 : documents.back().first);
 }
 
-void witness::recount(std::uint32_t observer, std::uint32_t subject, sight& held, time_point now) {
+void invariant_checker::recount(std::uint32_t observer, std::uint32_t subject, sight& held, time_point now) {
   auto& about = truth_[subject];
   auto& mine = views_[observer];
   const bool right = is_right(about, held);
@@ -168,18 +168,18 @@ void witness::recount(std::uint32_t observer, std::uint32_t subject, sight& held
   if (about.item != none) follow(subject, now);
 }
 
-void witness::recount_all(std::uint32_t subject, time_point now) {
+void invariant_checker::recount_all(std::uint32_t subject, time_point now) {
   for (const auto observer : observers_)
     if (observer != subject && views_[observer].find(subject) != nullptr)
       recount(observer, subject, views_[observer].at(subject), now);
 }
 
-std::uint64_t witness::disagreements() const {
+std::uint64_t invariant_checker::disagreements() const {
   if (running_ == 0) return 0;
   return static_cast<std::uint64_t>(watching_) * (running_ - 1) - right_ + ghosts_;
 }
 
-std::string witness::disagreement() const {
+std::string invariant_checker::disagreement() const {
   for (std::uint32_t observer = 0; observer < std::min<std::size_t>(views_.size(), watched_max_);
        ++observer) {
     if (!truth_[observer].running) continue;
@@ -205,7 +205,7 @@ std::string witness::disagreement() const {
   return "all agree";
 }
 
-void witness::announce(news_item::kind what, std::uint32_t subject, time_point now) {
+void invariant_checker::announce(news_item::kind what, std::uint32_t subject, time_point now) {
   auto& about = truth_[subject];
   about.item = static_cast<std::uint32_t>(news_.size());
   news_.push_back({what, subject, now, never, never, never});
@@ -214,7 +214,7 @@ void witness::announce(news_item::kind what, std::uint32_t subject, time_point n
 
 /// How many know the youngest news of this node. Older news of it stay unfinished: they are not true any
 /// more.
-void witness::follow(std::uint32_t subject, time_point now) {
+void invariant_checker::follow(std::uint32_t subject, time_point now) {
   auto& about = truth_[subject];
   auto& item = news_[about.item];
   const bool mine = about.running && watched(subject);
@@ -233,7 +233,7 @@ void witness::follow(std::uint32_t subject, time_point now) {
 
 // --- The views -------------------------------------------------------------------------------------------
 
-const witness::life_record* witness::check_standing(std::uint32_t observer, std::uint32_t subject,
+const invariant_checker::life_record* invariant_checker::check_standing(std::uint32_t observer, std::uint32_t subject,
                                                     const membership::event& what, time_point now) {
   auto& about = truth_[subject];
   const auto& said = what.subject;
@@ -268,11 +268,11 @@ const witness::life_record* witness::check_standing(std::uint32_t observer, std:
 }
 
 /// Not by a refutation of its owner's.
-bool witness::takes_back(const sight& held, const membership::event& what) {
+bool invariant_checker::takes_back(const sight& held, const membership::event& what) {
   return what.kind == event_kind::refuted && what.subject.incarnation == held.incarnation;
 }
 
-void witness::check_step(std::uint32_t observer, std::uint32_t subject, const sight& held,
+void invariant_checker::check_step(std::uint32_t observer, std::uint32_t subject, const sight& held,
                          std::uint32_t which, const membership::event& what, arrival how,
                          const circumstances& why, time_point now) {
   const auto& said = what.subject;
@@ -308,7 +308,7 @@ void witness::check_step(std::uint32_t observer, std::uint32_t subject, const si
     return break_rule(10, where + "by a packet that had been received before", now);
 }
 
-void witness::check_death(std::uint32_t observer, std::uint32_t subject, const sight& held,
+void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subject, const sight& held,
                           const membership::event& what, const circumstances& why, time_point now) {
   auto& about = truth_[subject];
   const auto& sees = truth_[observer];
@@ -328,14 +328,14 @@ void witness::check_death(std::uint32_t observer, std::uint32_t subject, const s
     break_rule(8, sees.name + ", isolated, holds " + about.name + " dead by its own word", now);
 }
 
-void witness::count_suspicion(std::uint32_t observer, std::uint32_t subject, const membership::event& what) {
+void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t subject, const membership::event& what) {
   if (node_of(what.subject.accuser) != observer) return;
   ++counted_.suspicions_by_hand;
   const auto& about = truth_[subject];
   if (about.running && !about.anomalous && truth_[observer].anomalous) ++counted_.wrong_accusations;
 }
 
-void witness::observe(std::uint32_t observer, const membership::event& what, arrival how,
+void invariant_checker::observe(std::uint32_t observer, const membership::event& what, arrival how,
                       const circumstances& why, time_point now) {
   const auto kind = static_cast<std::size_t>(what.kind);
   if (kind < counted_.events.size()) ++counted_.events[kind];
@@ -378,7 +378,7 @@ void witness::observe(std::uint32_t observer, const membership::event& what, arr
   recount(observer, *subject, held, now);
 }
 
-void witness::compare(std::uint32_t observer, const membership::swim& whose, time_point now) {
+void invariant_checker::compare(std::uint32_t observer, const membership::swim& whose, time_point now) {
   if (!watched(observer)) return;
   const auto& seen = views_[observer];
   std::uint32_t others = 0;
@@ -399,14 +399,14 @@ void witness::compare(std::uint32_t observer, const membership::swim& whose, tim
     break_rule(9, truth_[observer].name + " has forgotten somebody without an event", now);
 }
 
-std::uint32_t witness::batches_max() const {
+std::uint32_t invariant_checker::batches_max() const {
   std::uint32_t most = 0;
   for (std::size_t node = 0; node < views_.size(); ++node)
     if (truth_[node].running && !truth_[node].anomalous) most = std::max(most, views_[node].batches);
   return most;
 }
 
-double witness::batches_mean() const {
+double invariant_checker::batches_mean() const {
   double sum = 0, count = 0;
   for (std::size_t node = 0; node < std::min<std::size_t>(views_.size(), watched_max_); ++node)
     if (truth_[node].running && !truth_[node].anomalous) sum += views_[node].batches, ++count;

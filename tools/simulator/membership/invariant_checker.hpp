@@ -1,6 +1,6 @@
 // What is true, what each node believes, and the rules that neither may break.
 //
-// The witness sees every event of every core and keeps its own copy of every view, 24 bytes a pair, built
+// The invariant checker sees every event of every core and keeps its own copy of every view, 24 bytes a pair, built
 // from the events alone: so a change without an event shows, and an event without a change. Agreement is
 // counted, not searched for: two sums say at any moment how many pairs are wrong, and a step of any view
 // costs O(1).
@@ -48,10 +48,10 @@ struct news_item {
   time_point first = never, most = never, all = never;  // `most`: to 99.9%
 };
 
-class witness {
+class invariant_checker {
  public:
   /// `watched_max`: with more nodes, the views of the first ones only are kept.
-  explicit witness(std::size_t watched_max);
+  explicit invariant_checker(std::size_t watched_max);
 
   // --- The truth ---------------------------------------------------------------------------------------
 

@@ -15,18 +15,18 @@ double both(double one, double other) { return 1 - (1 - one) * (1 - other); }
 
 }  // namespace
 
-network::network(const weather& always, std::uint64_t seed) : always_(always), random_(seed) {
-  set_troubles({});
+network::network(const network_conditions& always, std::uint64_t seed) : always_(always), random_(seed) {
+  set_faults({});
 }
 
 void network::grow(std::size_t nodes) {
   if (nodes <= nodes_) return;
   nodes_ = nodes;
-  if (uneven_ || !cuts_.empty() || !losses_.empty()) set_troubles(std::vector(troubles_));
+  if (uneven_ || !cuts_.empty() || !losses_.empty()) set_faults(std::vector(active_faults_));
 }
 
-void network::set_troubles(std::span<const fault> all) {
-  troubles_.assign(all.begin(), all.end());
+void network::set_faults(std::span<const fault> all) {
+  active_faults_.assign(all.begin(), all.end());
   cuts_.clear();
   losses_.clear();
   base_ = always_.loss;
@@ -35,7 +35,7 @@ void network::set_troubles(std::span<const fault> all) {
   in_.assign(nodes_, 0);
   out_by_.assign(nodes_, duration{0});
   in_by_.assign(nodes_, duration{0});
-  for (const auto& each : troubles_) {
+  for (const auto& each : active_faults_) {
     if (each.kind == fault_kind::cut)
       cuts_.push_back(border_of(each));
     else if (each.kind == fault_kind::loss && !each.peers.empty())
@@ -44,7 +44,7 @@ void network::set_troubles(std::span<const fault> all) {
       fold(each);
   }
   find_isolated();
-  disturbed_ = base_ > 0 || always_.late > 0 || !troubles_.empty();
+  disturbed_ = base_ > 0 || always_.late > 0 || !active_faults_.empty();
 }
 
 network::border network::border_of(const fault& what) const {

@@ -1,6 +1,6 @@
 // The network between simulated nodes: what becomes of a packet, or of the bytes of a stream.
 //
-// Faults are laid over the weather, any number at a time. A fault that names peers as well is looked at for
+// Faults are laid over the network conditions, any number at a time. A fault that names peers as well is looked at for
 // every packet; one that names only nodes, or none, is folded into a number a node, so that it costs nothing.
 // Streams are TCP's: loss costs them time, by doubling timeouts, and breaks them when it goes on.
 #pragma once
@@ -18,12 +18,12 @@ namespace troupe::simulator {
 
 class network {
  public:
-  network(const weather& always, std::uint64_t seed);
+  network(const network_conditions& always, std::uint64_t seed);
 
   /// There are as many nodes now.
   void grow(std::size_t nodes);
-  /// From now on these faults are in effect, beside the weather. Kinds: loss, delay, cut.
-  void set_troubles(std::span<const fault> all);
+  /// From now on these faults are in effect, beside the network conditions. Kinds: loss, delay, cut.
+  void set_faults(std::span<const fault> all);
 
   struct passage {
     bool carried = false;
@@ -65,10 +65,10 @@ class network {
   void fold(const fault& what);
   void find_isolated();
 
-  weather always_;
+  network_conditions always_;
   random_source random_;
   std::size_t nodes_ = 0;
-  std::vector<fault> troubles_;
+  std::vector<fault> active_faults_;
   std::vector<border> cuts_, losses_;
   double base_ = 0;
   std::vector<double> out_, in_;          // share lost of what a node sends, and of what it is sent

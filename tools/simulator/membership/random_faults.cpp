@@ -27,12 +27,12 @@ class drawing {
     it.start_within = seconds(0, 3);
     it.services = chance(.1) ? 60 : within(1, 3);
     it.skew = chance(.5) ? .05 : 0;
-    it.weather.loss = chance(.3) ? between(0, .05) : 0;
-    it.weather.delay_max = chance(.3) ? 60ms : 2ms;
-    it.weather.late = chance(.4) ? between(0, .2) : 0;
-    it.weather.late_by = seconds(.01, .5);
-    it.weather.duplicated = chance(.4) ? between(0, .3) : 0;
-    it.weather.replayed = chance(.3) ? between(0, .1) : 0;
+    it.conditions.loss = chance(.3) ? between(0, .05) : 0;
+    it.conditions.delay_max = chance(.3) ? 60ms : 2ms;
+    it.conditions.late = chance(.4) ? between(0, .2) : 0;
+    it.conditions.late_by = seconds(.01, .5);
+    it.conditions.duplicated = chance(.4) ? between(0, .3) : 0;
+    it.conditions.replayed = chance(.3) ? between(0, .1) : 0;
     if (chance(.5))
       it.settings["event_interval"] = 0;  // each change by itself: rule 9 is checked to the letter
     const auto lasts = seconds(60, chance(.3) ? 300 : 120);
@@ -140,10 +140,10 @@ class shrinking {
       change(smaller);
       accept(std::move(smaller));
     };
-    if (best_.weather.loss > 0) without([](auto& it) { it.weather.loss = 0; });
-    if (best_.weather.late > 0) without([](auto& it) { it.weather.late = 0; });
-    if (best_.weather.duplicated > 0) without([](auto& it) { it.weather.duplicated = 0; });
-    if (best_.weather.replayed > 0) without([](auto& it) { it.weather.replayed = 0; });
+    if (best_.conditions.loss > 0) without([](auto& it) { it.conditions.loss = 0; });
+    if (best_.conditions.late > 0) without([](auto& it) { it.conditions.late = 0; });
+    if (best_.conditions.duplicated > 0) without([](auto& it) { it.conditions.duplicated = 0; });
+    if (best_.conditions.replayed > 0) without([](auto& it) { it.conditions.replayed = 0; });
     if (best_.skew > 0) without([](auto& it) { it.skew = 0; });
     if (best_.begins == beginning::from_seed) without([](auto& it) { it.begins = beginning::together; });
     if (best_.services > 1) without([](auto& it) { it.services = 1; });

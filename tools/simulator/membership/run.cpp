@@ -73,7 +73,7 @@ class performance {
 
  private:
   enum class act : std::uint8_t { turn, strike, end, come_back, go, check_crash };
-  struct happening {
+  struct run_event {
     act what = act::turn;
     std::uint32_t fault = 0;
     std::uint32_t node = 0;
@@ -82,7 +82,7 @@ class performance {
 
   static cluster_options options_for(const cluster_scenario& what, const membership_mode& mode,
                                      std::uint64_t seed) {
-    cluster_options how{.mode = mode, .weather = what.weather, .skew = what.skew, .services = what.services};
+    cluster_options how{.mode = mode, .conditions = what.conditions, .skew = what.skew, .services = what.services};
     if (mode.name == "ours") how.mode.settings = with_settings(how.mode.settings, what.settings).value();
     how.mode.settings.members_max = std::max<std::size_t>(how.mode.settings.members_max, what.nodes + 16);
     how.watched_max =
@@ -165,14 +165,14 @@ class performance {
 
   time_point end_of_run() const { return begun_ + what_.lasts; }
 
-  void turn(const happening& now) {
+  void turn(const run_event& now) {
     const auto& it = what_.faults[now.fault];
     const auto at = all_.now();
     if (it.every > duration{0}) {
       const auto until = it.until > duration{0} ? begun_ + it.until : end_of_run();
       if (at + it.every < until) steps_.push(at + it.every, {act::turn, now.fault, 0, {}});
     }
-    if (befalls_packets(it.kind)) return begin_trouble(now.fault);
+    if (befalls_packets(it.kind)) return begin_fault(now.fault);
     for (const auto node :
          it.kind == fault_kind::join ? std::vector<std::uint32_t>(std::max(it.count, 1u)) : draw(it)) {
       const auto later = from_seconds(to_seconds(it.spread) * random_.unit());
@@ -184,7 +184,7 @@ class performance {
     }
   }
 
-  void begin_trouble(std::uint32_t which) {
+  void begin_fault(std::uint32_t which) {
     auto it = what_.faults[which];
     it.nodes = draw(it);
     if (it.kind == fault_kind::cut && it.nodes.empty()) return;
@@ -197,22 +197,22 @@ class performance {
     const auto ends = it.lasts > duration{0} ? all_.now() + it.lasts : end_of_run();
     active_.emplace_back(which, it);
     steps_.push(ends, {act::end, which, 0, {}});
-    apply_troubles();
+    apply_faults();
   }
 
-  void end_trouble(std::uint32_t which) {
+  void end_fault(std::uint32_t which) {
     const auto found =
         std::find_if(active_.begin(), active_.end(), [&](const auto& each) { return each.first == which; });
     if (found != active_.end()) active_.erase(found);
-    apply_troubles();
+    apply_faults();
     calm_ = std::max(calm_, all_.now());
   }
 
-  void apply_troubles() {
+  void apply_faults() {
     std::vector<fault> all;
     for (const auto& [which, each] : active_) all.push_back(each);
-    all_.set_troubles(all);
-    meter_.troubles(all.size());
+    all_.set_faults(all);
+    meter_.set_active_faults(all.size());
   }
 
   std::uint32_t running() const { return all_.seen_by_all().running(); }
@@ -277,7 +277,7 @@ class performance {
            settings.verdict_wait + 10s;
   }
 
-  void check_crash(const happening& now) {
+  void check_crash(const run_event& now) {
     const bool came_back = all_.running(now.node);
     if (came_back || last_start_ > now.since || !all_.calm_since(now.since)) return;
     // Where most are gone the others doubt themselves first, and then call the roll.
@@ -287,14 +287,14 @@ class performance {
     all_.seen_by_all().expect_known(now.node, all_.now() - now.since, all_.now());
   }
 
-  void perform(const happening& now) {
+  void perform(const run_event& now) {
     switch (now.what) {
       case act::turn:
         return turn(now);
       case act::strike:
         return strike(now.fault, now.node);
       case act::end:
-        if (befalls_packets(what_.faults[now.fault].kind)) end_trouble(now.fault);
+        if (befalls_packets(what_.faults[now.fault].kind)) end_fault(now.fault);
         return;
       case act::come_back: {
         if (all_.running(now.node)) return;
@@ -351,7 +351,7 @@ class performance {
   }
 
   void count_fired() {
-    const auto& network = all_.weather_counted();
+    const auto& network = all_.network_counters();
     const auto& counted = all_.counted();
     const auto put = [&](const char* name, std::uint64_t count) {
       if (count > 0) fired_[name] = count;
@@ -374,7 +374,7 @@ class performance {
   time_point calm_{};  // when the last fault ended
   time_point last_start_{};
   bool strict_ = false;
-  event_queue<happening> steps_;
+  event_queue<run_event> steps_;
   std::vector<std::pair<std::uint32_t, fault>> active_;
   std::set<std::uint32_t> befallen_;  // drawn, and not struck yet
   std::map<std::string, std::uint64_t> fired_;
@@ -382,7 +382,7 @@ class performance {
 
 }  // namespace
 
-cluster_outcome play(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed) {
+cluster_outcome run_scenario(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed) {
   return performance(what, mode, seed).run();
 }
 

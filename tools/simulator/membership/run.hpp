@@ -33,7 +33,7 @@ struct cluster_outcome {
 };
 
 /// `settings` of the scenario count for the mode "ours" alone.
-cluster_outcome play(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed);
+cluster_outcome run_scenario(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed);
 
 /// "gone_all_s" of samples into "gone_all_s_p50", "_p99" and "_max".
 void add_quantiles(const std::map<std::string, std::vector<double>>& samples,

@@ -90,7 +90,7 @@ void run_meter::sample_degraded() {
 /// Of those who are well, how many are of the majority's opinion about each: live or not.
 void run_meter::sample_agreement() {
   next_agreement_ += agreement_sampled;
-  if (troubles_ == 0 || all_.now() < measured_from_ + 30s) return;
+  if (active_faults_ == 0 || all_.now() < measured_from_ + 30s) return;
   const auto& seen = all_.seen_by_all();
   double agree = 0, pairs = 0;
   for (std::uint32_t subject = 0; subject < all_.size(); ++subject) {

@@ -30,7 +30,7 @@ class run_meter {
   time_point measured_from() const { return measured_from_; }
 
   /// So many faults befall packets from now on.
-  void troubles(std::size_t active) { troubles_ = active; }
+  void set_active_faults(std::size_t active) { active_faults_ = active; }
   /// From now on this node loses packets, and is to be known as degraded.
   void suffers(std::uint32_t node);
   time_point next_sample() const { return next_second_; }
@@ -57,7 +57,7 @@ class run_meter {
   cluster& all_;
   time_point begun_;
   time_point measured_from_{};
-  std::size_t troubles_ = 0;
+  std::size_t active_faults_ = 0;
   std::map<std::uint32_t, time_point> suffering_;  // since when, until it is known to be degraded
   cluster::counters at_mark_;
   std::uint64_t second_mark_ = 0;

@@ -19,7 +19,7 @@
 namespace troupe::simulator {
 
 /// What the network does to every packet. Times are one way.
-struct weather {
+struct network_conditions {
   double loss = 0;
   duration delay_min = 200us, delay_max = 2ms;  // uniform between them
   double late = 0;                              // share of packets that are held back, so overtaken
@@ -89,7 +89,7 @@ struct cluster_scenario {
   std::vector<std::string> modes{"ours"};  // columns
   std::vector<std::string> figures;
   std::vector<published_figure> published;
-  std::vector<aim> aims;
+  std::vector<threshold> thresholds;
   std::string shown_by;  // instead of a run: the test that shows this row
   std::string remark;    // under the row: why an aim is out of reach, what is left out
 
@@ -98,7 +98,7 @@ struct cluster_scenario {
   duration start_within{0};
   std::uint32_t services = 1;  // in everybody's document
   double skew = 0;             // clocks run at 1 - skew to 1 + skew
-  simulator::weather weather;
+  network_conditions conditions;
   std::vector<fault> faults;
   std::map<std::string, double> settings;  // options of `ours`, by name, times in seconds
 

@@ -69,7 +69,7 @@ fault read_fault(section& from) {
   return it;
 }
 
-void read_weather(section from, weather& into) {
+void read_conditions(section from, network_conditions& into) {
   from.number("loss", into.loss, 0, 1);
   from.time("delay_min", into.delay_min);
   from.time("delay_max", into.delay_max, into.delay_min);
@@ -113,12 +113,12 @@ cluster_scenario read_cell(section& from) {
   double seed = 0;
   from.number("seed", seed, 0, 9e15);
   into.seed = static_cast<std::uint64_t>(seed);
-  read_weather(from.sub("weather"), into.weather);
+  read_conditions(from.sub("weather"), into.conditions);
   from.sub("settings").settings(into.settings, read_setting_of_ours);
   if (const auto sound = with_settings({}, into.settings); !sound) from.complain(sound.error().text);
   from.tables("fault", [&](section& one) { into.faults.push_back(read_fault(one)); });
   from.tables("published", [&](section& one) { read_published(one, into.published); });
-  from.tables("aim", [&](section& one) { into.aims.push_back(read_aim(one, "ours")); });
+  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "ours")); });
   from.done();
   return into;
 }
@@ -191,13 +191,13 @@ std::string text_of(const cluster_scenario& what) {
   out.key("lasts", what.lasts);
   out.key("settle", what.settle);
   out.table("[weather]");
-  out.key("loss", what.weather.loss);
-  out.key("delay_min", what.weather.delay_min);
-  out.key("delay_max", what.weather.delay_max);
-  out.key("late", what.weather.late);
-  out.key("late_by", what.weather.late_by);
-  out.key("duplicated", what.weather.duplicated);
-  out.key("replayed", what.weather.replayed);
+  out.key("loss", what.conditions.loss);
+  out.key("delay_min", what.conditions.delay_min);
+  out.key("delay_max", what.conditions.delay_max);
+  out.key("late", what.conditions.late);
+  out.key("late_by", what.conditions.late_by);
+  out.key("duplicated", what.conditions.duplicated);
+  out.key("replayed", what.conditions.replayed);
   if (!what.settings.empty()) out.table("[settings]");
   for (const auto& [name, value] : what.settings) out.key(name.c_str(), value);
   for (const auto& each : what.faults) write_fault(out, each);

@@ -95,7 +95,7 @@ std::vector<trial_result> hold_trials(std::vector<cluster_scenario> cells, const
   const auto run = [&](const job& it) {
     const auto& cell = results[it.cell];
     const auto& mode = cell.modes[it.mode].mode;
-    outcomes[it.cell][it.mode][it.seed] = play(cell.what, *find_mode(mode), seeds[it.cell][it.seed]);
+    outcomes[it.cell][it.mode][it.seed] = run_scenario(cell.what, *find_mode(mode), seeds[it.cell][it.seed]);
     bar.advance(cell.what.file + " " + cell.what.cell + " " + mode);
   };
   std::for_each(jobs.begin(), first, run);
@@ -130,7 +130,7 @@ schedules_result run_schedules(std::uint64_t first, std::uint64_t count, unsigne
     const auto seed = first + at;
     if (seed > failing) return;
     const auto what = draw_schedule(seed);
-    const auto came = play(what, mode, seed);
+    const auto came = run_scenario(what, mode, seed);
     const std::lock_guard lock(mutex);
     ++into.runs;
     for (const auto& [name, number] : came.fired) into.fired[name] += number;
@@ -142,9 +142,9 @@ schedules_result run_schedules(std::uint64_t first, std::uint64_t count, unsigne
   });
   if (failing == ~std::uint64_t{0}) return into;
   into.failing = shrink(draw_schedule(failing), [&](const cluster_scenario& smaller) {
-    return play(smaller, mode, failing).broken.has_value();
+    return run_scenario(smaller, mode, failing).broken.has_value();
   });
-  const auto again = play(*into.failing, mode, failing);
+  const auto again = run_scenario(*into.failing, mode, failing);
   into.complaint = text;
   if (again.broken)
     into.complaint += "\nshrunk to " + std::to_string(into.failing->nodes) + " nodes and " +

@@ -1,4 +1,4 @@
-// Scenarios times modes times seeds: medians, quantiles, the table with its aims, JSON, pictures; and many
+// Scenarios times modes times seeds: medians, quantiles, the table with its thresholds, JSON, charts; and many
 // schedules of random faults in a row.
 #pragma once
 
@@ -48,7 +48,7 @@ std::string table(const std::vector<trial_result>& results);
 std::string json(const std::vector<trial_result>& results, const trial_options& how);
 /// Bytes, disagreement and false positives over time for each cell; figures by x for files with a grid.
 /// Errors: unavailable.
-result<void> write_pictures(const std::vector<trial_result>& results, const std::filesystem::path& folder);
+result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& folder);
 
 struct schedules_result {
   std::uint64_t runs = 0;

@@ -51,8 +51,8 @@ std::optional<double> figure_in(const std::vector<const trial_result*>& file, co
   return cell.figure(who, figure);
 }
 
-verdict_on_aim judge(const std::vector<const trial_result*>& file, const trial_result& cell,
-                     const aim& wanted) {
+threshold_result judge(const std::vector<const trial_result*>& file, const trial_result& cell,
+                     const threshold& wanted) {
   return judge(wanted, [&](const std::string& who, const std::string& figure, const std::string& where) {
     const auto* whose = &cell;
     for (const auto* each : file)
@@ -66,10 +66,10 @@ std::optional<double> ratio(const std::optional<double>& own, const std::optiona
   return *own / *theirs;
 }
 
-std::string aims_of(const std::vector<const trial_result*>& cells) {
+std::string threshold_lines(const std::vector<const trial_result*>& cells) {
   std::string text;
   for (const auto* cell : cells) {
-    for (const auto& each : cell->what.aims) {
+    for (const auto& each : cell->what.thresholds) {
       if (is_sum(each.figure) && cell != cells.front()) continue;
       const auto came = judge(cells, *cell, each);
       text += std::string("  ") + name_of(came.state) + ": " +
@@ -154,7 +154,7 @@ std::string table(const std::vector<trial_result>& results) {
         all.back().push_back(shown(published));
         all.back().push_back(shown(ratio(figure_in(cells, *cell, "ours", figure), published)));
       }
-    text += aligned(all) + aims_of(cells) + fired_in(cells) + sources_of(cells) + "\n";
+    text += aligned(all) + threshold_lines(cells) + fired_in(cells) + sources_of(cells) + "\n";
   }
   return text;
 }
@@ -182,7 +182,7 @@ std::string json(const std::vector<trial_result>& results, const trial_options& 
       }
       for (const auto& each : cell->what.published)
         one["published"][each.figure] = {{"value", each.value}, {"source", each.source}};
-      for (const auto& each : cell->what.aims) {
+      for (const auto& each : cell->what.thresholds) {
         const auto came = judge(file, *cell, each);
         one["aims"].push_back({{"aim", came.text}, {"state", name_of(came.state)}});
       }
@@ -191,7 +191,7 @@ std::string json(const std::vector<trial_result>& results, const trial_options& 
   return root.dump(2) + "\n";
 }
 
-result<void> write_pictures(const std::vector<trial_result>& results, const std::filesystem::path& folder) {
+result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& folder) {
   std::error_code failed;
   std::filesystem::create_directories(folder, failed);
   for (const auto& cells : by_file(results)) {
@@ -204,7 +204,7 @@ result<void> write_pictures(const std::vector<trial_result>& results, const std:
         chart drawn{first.title, "", figure, scale::linear, {}};
         for (const auto& mode : columns(cells)) drawn.curves.push_back(by_x(cells, mode, figure));
         const auto file = folder / (first.file + "_" + figure + ".svg");
-        if (auto done = write_picture(drawn, file); !done) return done;
+        if (auto done = write_chart(drawn, file); !done) return done;
       }
     for (const auto& cell : cells) {
       const auto number = cells.size() > 1 ? "_" + std::to_string(&cell - cells.data() + 1) : std::string();
@@ -216,7 +216,7 @@ result<void> write_pictures(const std::vector<trial_result>& results, const std:
           {"convergence", over_time(*cell, "pairs that disagree", &second::disagreements)},
           {"false_positives", over_time(*cell, "false positives so far", &second::false_positives)}};
       for (const auto& [what, drawn] : charts)
-        if (auto done = write_picture(drawn, name(what)); !done) return done;
+        if (auto done = write_chart(drawn, name(what)); !done) return done;
     }
   }
   return {};

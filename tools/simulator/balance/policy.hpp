@@ -1,6 +1,6 @@
 // What takes part in the comparison: one router's way of choosing a server, ours and everybody else's alike.
 //
-// A contender sees what such a router sees in production: the requests it is asked to place, the answers with
+// A policy sees what such a router sees in production: the requests it is asked to place, the answers with
 // the load reports in them, and the probes that it asked for. It never sees the simulated servers; only the
 // oracle does. One object is one router (one client); routers share nothing.
 #pragma once
@@ -28,7 +28,7 @@ using server_index = std::uint32_t;
 inline constexpr int silent_after = 2;
 
 /// One request to be placed.
-struct errand {
+struct pick_request {
   std::uint32_t method = 0;
   std::optional<std::uint64_t> key;
   std::span<const server_index>
@@ -53,13 +53,13 @@ struct verdict {
   const rpc::load_report* load = nullptr;  // null where nothing came back
 };
 
-class contender {
+class policy {
  public:
-  virtual ~contender() = default;
+  virtual ~policy() = default;
 
   /// Who takes this request: one of its candidates, and it counts as sent there. Nothing: hold it back (C3's
   /// rate control does); it is asked again at `held_until`.
-  virtual std::optional<server_index> choose(const errand& what, time_point now) = 0;
+  virtual std::optional<server_index> choose(const pick_request& what, time_point now) = 0;
   virtual time_point held_until() const { return never; }
   /// Of what was chosen last: with so many requests at the server already, it is to come back, and `choose`
   /// is asked anew, once. 0: never.
@@ -78,7 +78,7 @@ class contender {
   /// Every 10 ms, for what ages by itself.
   virtual void tick(time_point now) { (void)now; }
 
-  /// True if the contender's router has keep-alives. It then gets the result of one for each server every
+  /// True if the policy's router has keep-alives. It then gets the result of one for each server every
   /// 250 ms.
   virtual bool wants_keep_alive() const { return false; }
   virtual void keep_alive(server_index /*server*/, bool /*answered*/) {}
@@ -110,7 +110,7 @@ class truth {
 enum class proximity : std::uint8_t { same_host, same_zone, same_region, remote };
 
 /// What a router is told at its start.
-struct contest {
+struct policy_context {
   std::uint32_t servers = 0;           // indices 0 to servers - 1, of which some may appear later
   std::uint32_t routers = 1;           // in all
   std::uint32_t router = 0;            // this one's index
@@ -118,14 +118,14 @@ struct contest {
   duration deadline{0};                // of a request
   std::vector<double> static_weights;  // by server, for static weighted policies; empty: equal
   std::vector<proximity> zones;        // by server; empty: all same_zone
-  const simulator::truth* oracle = nullptr;  // outlives the contender
+  const simulator::truth* oracle = nullptr;  // outlives the policy
   std::map<std::string, double> settings;    // of our own options, by name: `--set cost_floor=2ms`
 };
 
 /// Every known name, in the order of the tables.
-std::vector<std::string> contender_names();
+std::vector<std::string> policy_names();
 /// Errors: invalid_argument listing the names.
-result<std::unique_ptr<contender>> make_contender(std::string_view name, const contest& of,
+result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
                                                   std::uint64_t seed);
 
 }  // namespace troupe::simulator

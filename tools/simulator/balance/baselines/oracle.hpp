@@ -7,13 +7,13 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
 /// Least requests in flight per worker. `of.oracle` must not be null, here and below.
-std::unique_ptr<contender> make_rif_oracle(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_rif_oracle(const policy_context& of, std::uint64_t seed);
 /// Least mean_work / speed * max(1, (in_flight + 1) / workers) + network.
-std::unique_ptr<contender> make_oracle(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_oracle(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

@@ -14,7 +14,7 @@ namespace troupe::simulator {
 namespace {
 
 /// First come, first served, whether a request begins or goes on. Who is past his deadline is not begun.
-class plain_desk : public desk {
+class plain_strategy : public admission_strategy {
  public:
   bool lets_in(const ticket& what, time_point) override {
     waiting_.push_back(what);
@@ -62,7 +62,7 @@ class callees_prices {
 
 /// DAGOR: Zhou et al., "Overload Control for Scaling WeChat Microservices" (SoCC 2018), algorithm 1. Of the
 /// two parts of its level there is the user's alone; its parameters are the paper's.
-class dagor_desk final : public plain_desk {
+class dagor_strategy final : public plain_strategy {
  public:
   bool lets_in(const ticket& what, time_point now) override {
     if (now - began_ >= 1s || count_ >= 2000) adjust(now);
@@ -71,7 +71,7 @@ class dagor_desk final : public plain_desk {
     ++by_level_[level];
     if (level < least_) return false;
     ++admitted_;
-    return plain_desk::lets_in(what, now);
+    return plain_strategy::lets_in(what, now);
   }
   double price(time_point) override { return static_cast<double>(least_) / levels; }
 
@@ -105,22 +105,22 @@ class dagor_desk final : public plain_desk {
 
 /// Breakwater: Cho et al. (OSDI 2020). Credits are what may be in flight; its callers' queues hold nothing
 /// here, as there is another replica to ask.
-class breakwater_desk final : public plain_desk {
+class breakwater_strategy final : public plain_strategy {
  public:
   /// The paper's target is 80 us for requests of 10 us.
-  explicit breakwater_desk(duration work) : target_(8 * work) {}
+  explicit breakwater_strategy(duration work) : target_(8 * work) {}
 
   bool lets_in(const ticket& what, time_point now) override {
     if (in_flight_ >= credits_) return false;
     ++in_flight_;
-    return plain_desk::lets_in(what, now);
+    return plain_strategy::lets_in(what, now);
   }
   std::optional<ticket> next(time_point now, std::vector<std::uint32_t>& turned_away) override {
     const auto gone = turned_away.size();
-    auto first = plain_desk::next(now, turned_away);
+    auto first = plain_strategy::next(now, turned_away);
     while (first && !first->has_begun && now - first->arrived > 2 * target_) {
       turned_away.push_back(first->visit);
-      first = plain_desk::next(now, turned_away);
+      first = plain_strategy::next(now, turned_away);
     }
     in_flight_ -= static_cast<double>(turned_away.size() - gone);
     return first;
@@ -144,13 +144,13 @@ class breakwater_desk final : public plain_desk {
 /// beyond a threshold; the highest of a service's own and its callees' counts; tokens are drawn evenly. Step
 /// and threshold are those that did best in the scenarios here, of 35; with the published program's ever
 /// smaller steps it did worse.
-class rajomon_desk final : public plain_desk {
+class rajomon_strategy final : public plain_strategy {
  public:
-  explicit rajomon_desk(duration work) : threshold_(20 * work) {}
+  explicit rajomon_strategy(duration work) : threshold_(20 * work) {}
 
   bool lets_in(const ticket& what, time_point now) override {
     update(now);
-    return what.level >= price(now) && plain_desk::lets_in(what, now);
+    return what.level >= price(now) && plain_strategy::lets_in(what, now);
   }
   double price(time_point now) override {
     update(now);
@@ -178,9 +178,9 @@ class rajomon_desk final : public plain_desk {
 };
 
 /// The request queue of a real replica.
-class own_desk final : public desk {
+class troupe_strategy final : public admission_strategy {
  public:
-  explicit own_desk(const admission::options& options) : queue_(options) {}
+  explicit troupe_strategy(const admission::options& options) : queue_(options) {}
 
   bool lets_in(const ticket& request, time_point now) override {
     waiting_[request.visit] = request;
@@ -223,37 +223,37 @@ class own_desk final : public desk {
   std::unordered_map<std::uint32_t, ticket> waiting_;  // by visit
 };
 
-graph_contender ours(const char* name, const admission::options& options, bool throttles = true) {
+graph_policy ours(const char* name, const admission::options& options, bool throttles = true) {
   return {
       .name = name,
-      .make = [options](const graph_service&, std::uint64_t) { return std::make_unique<own_desk>(options); },
+      .make = [options](const graph_service&, std::uint64_t) { return std::make_unique<troupe_strategy>(options); },
       .throttles = throttles};
 }
 
 }  // namespace
 
-const std::vector<graph_contender>& graph_contenders() {
-  static const std::vector<graph_contender> all = {
+const std::vector<graph_policy>& graph_policies() {
+  static const std::vector<graph_policy> all = {
       ours("troupe", {}),
       ours("troupe_no_priority_shedding", {.priority_shedding = false}),
       ours("troupe_no_fair_queuing", {.fair_queuing = false}),
       ours("troupe_no_throttle", {}, false),
-      {"none", [](const graph_service&, std::uint64_t) { return std::make_unique<plain_desk>(); }},
-      {"dagor", [](const graph_service&, std::uint64_t) { return std::make_unique<dagor_desk>(); }, true},
+      {"none", [](const graph_service&, std::uint64_t) { return std::make_unique<plain_strategy>(); }},
+      {"dagor", [](const graph_service&, std::uint64_t) { return std::make_unique<dagor_strategy>(); }, true},
       {"breakwater",
-       [](const graph_service& of, std::uint64_t) { return std::make_unique<breakwater_desk>(of.work); }},
+       [](const graph_service& of, std::uint64_t) { return std::make_unique<breakwater_strategy>(of.work); }},
       {"rajomon",
-       [](const graph_service& of, std::uint64_t) { return std::make_unique<rajomon_desk>(of.work); }, true},
+       [](const graph_service& of, std::uint64_t) { return std::make_unique<rajomon_strategy>(of.work); }, true},
       {.name = "topfull",
-       .make = [](const graph_service&, std::uint64_t) { return std::make_unique<plain_desk>(); },
+       .make = [](const graph_service&, std::uint64_t) { return std::make_unique<plain_strategy>(); },
        .limits_entries = true},
   };
   return all;
 }
 
-result<const graph_contender*> find_graph_contender(const std::string& name) {
+result<const graph_policy*> find_graph_policy(const std::string& name) {
   std::vector<std::string_view> names;
-  for (const auto& each : graph_contenders()) {
+  for (const auto& each : graph_policies()) {
     if (each.name == name) return &each;
     names.emplace_back(each.name);
   }

@@ -56,12 +56,12 @@ struct node {
   answers last;
 };
 
-class lalb final : public contender {
+class lalb final : public policy {
  public:
-  lalb(const contest& of, std::uint64_t seed)
+  lalb(const policy_context& of, std::uint64_t seed)
       : random_(seed), deadline_(to_seconds(of.deadline)), nodes_(of.servers) {}
 
-  std::optional<server_index> choose(const errand& what, time_point now) override {
+  std::optional<server_index> choose(const pick_request& what, time_point now) override {
     server_index drawn = what.candidates.front();
     for (std::size_t attempt = 0; attempt < what.candidates.size(); ++attempt) {
       double into = 0;
@@ -145,7 +145,7 @@ class lalb final : public contender {
 
 }  // namespace
 
-std::unique_ptr<contender> make_lalb(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_lalb(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<lalb>(of, seed);
 }
 

@@ -5,7 +5,7 @@
 
 #include "../chart.hpp"
 #include "../text_table.hpp"
-#include "tournament.hpp"
+#include "comparison.hpp"
 
 namespace troupe::simulator {
 
@@ -26,15 +26,15 @@ std::vector<std::string> columns(const std::vector<const cell_result*>& cells) {
   std::vector<std::string> names;
   for (const auto* cell : cells)
     for (const auto& each : cell->standings)
-      if (each.absent.empty() && std::find(names.begin(), names.end(), each.contender) == names.end())
-        names.push_back(each.contender);
+      if (each.absent.empty() && std::find(names.begin(), names.end(), each.policy) == names.end())
+        names.push_back(each.policy);
   return names;
 }
 
-std::string aims_of(const std::vector<const cell_result*>& cells) {
+std::string threshold_lines(const std::vector<const cell_result*>& cells) {
   std::string text;
   for (const auto* cell : cells)
-    for (const auto& each : cell->what.aims) {
+    for (const auto& each : cell->what.thresholds) {
       const auto came = judge(cells, *cell, each);
       text += std::string("  ") + name_of(came.state) + ": " +
               (cell->what.cell.empty() ? "" : cell->what.cell + ": ") + came.text + "\n";
@@ -53,7 +53,7 @@ curve by_x(const std::vector<const cell_result*>& cells, const std::string& who,
 // What each of the first servers is sent, in steps of half a second.
 chart load_over_time(const cell_result& cell, const standing& whose) {
   chart drawn{
-      cell.what.title + ": " + whose.contender, "seconds", "requests sent/s by server", scale::linear, {}};
+      cell.what.title + ": " + whose.policy, "seconds", "requests sent/s by server", scale::linear, {}};
   constexpr std::uint32_t curves_max = 10;
   const auto& over_time = whose.over_time;
   constexpr std::size_t smooth = 5;
@@ -72,8 +72,8 @@ chart load_over_time(const cell_result& cell, const standing& whose) {
 
 }  // namespace
 
-verdict_on_aim judge(const std::vector<const cell_result*>& file, const cell_result& cell,
-                     const aim& wanted) {
+threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell,
+                     const threshold& wanted) {
   return judge(wanted, [&](const std::string& who, const std::string& figure, const std::string& where) {
     const cell_result* whose = &cell;
     for (const auto* each : file)
@@ -94,12 +94,12 @@ std::string table(const std::vector<cell_result>& results) {
         all.push_back({cell->what.cell + (cell->what.cell.empty() ? "" : ": ") + figure});
         for (const auto& name : names) all.back().push_back(shown(cell->figure(name, figure)));
       }
-    text += aligned(all) + aims_of(cells) + "\n";
+    text += aligned(all) + threshold_lines(cells) + "\n";
   }
   return text;
 }
 
-std::string json(const std::vector<cell_result>& results, const tournament_options& how) {
+std::string json(const std::vector<cell_result>& results, const comparison_options& how) {
   nlohmann::ordered_json root;
   root["seeds"] = how.seeds;
   root["settings"] = how.settings;
@@ -115,7 +115,7 @@ std::string json(const std::vector<cell_result>& results, const tournament_optio
     one["title"] = cell.what.title;
     one["cell"] = cell.what.cell;
     for (const auto& each : cell.standings) {
-      auto& into = one["contenders"][each.contender];
+      auto& into = one["contenders"][each.policy];
       if (!each.absent.empty()) {
         into["absent"] = each.absent;
         continue;
@@ -123,7 +123,7 @@ std::string json(const std::vector<cell_result>& results, const tournament_optio
       into["median"] = each.figures;
       into["by_seed"] = each.by_seed;
     }
-    for (const auto& each : cell.what.aims) {
+    for (const auto& each : cell.what.thresholds) {
       const auto came = judge(file, cell, each);
       one["aims"].push_back({{"aim", came.text}, {"state", name_of(came.state)}});
     }
@@ -160,12 +160,12 @@ result<void> write_by_x(const std::vector<const cell_result*>& cells, const std:
                 {}};
     for (const auto& name : columns(part)) drawn.curves.push_back(by_x(part, name, figure));
     const auto suffix = fronts.size() > 1 ? "_" + std::to_string(number) : std::string();
-    if (auto done = write_picture(drawn, folder / (first.file + suffix + ".svg")); !done) return done;
+    if (auto done = write_chart(drawn, folder / (first.file + suffix + ".svg")); !done) return done;
   }
   return {};
 }
 
-result<void> write_pictures(const std::vector<cell_result>& results, const std::filesystem::path& folder) {
+result<void> write_charts(const std::vector<cell_result>& results, const std::filesystem::path& folder) {
   std::error_code failed;
   std::filesystem::create_directories(folder, failed);
   for (const auto& cells : by_file(results)) {
@@ -179,8 +179,8 @@ result<void> write_pictures(const std::vector<cell_result>& results, const std::
       for (const auto& each : cell->standings) {
         if (!each.absent.empty()) continue;
         const auto number = cells.size() > 1 ? "_" + std::to_string(&cell - cells.data() + 1) : std::string();
-        const auto file = folder / (first.file + number + "_" + each.contender + ".svg");
-        if (auto done = write_picture(load_over_time(*cell, each), file); !done) return done;
+        const auto file = folder / (first.file + number + "_" + each.policy + ".svg");
+        if (auto done = write_chart(load_over_time(*cell, each), file); !done) return done;
       }
     }
   }

@@ -17,10 +17,10 @@ double fading(duration elapsed, duration decay) { return std::exp(-to_seconds(el
 
 enum class failures : std::uint8_t { count_as_answers, count_as_peaks };
 
-class p2c_peak_ewma final : public counting_contender {
+class p2c_peak_ewma final : public counting_policy {
  public:
-  p2c_peak_ewma(const contest& of, std::uint64_t seed, failures kind)
-      : counting_contender(of, seed), failures_(kind), latency_(of.servers, peak_ewma(first_latency)) {}
+  p2c_peak_ewma(const policy_context& of, std::uint64_t seed, failures kind)
+      : counting_policy(of, seed), failures_(kind), latency_(of.servers, peak_ewma(first_latency)) {}
 
   void appeared(server_index which, time_point) override { latency_[which] = peak_ewma(first_latency); }
 
@@ -28,7 +28,7 @@ class p2c_peak_ewma final : public counting_contender {
   static constexpr double first_latency = .03;  // s: Linkerd2's default round trip of a new endpoint
   static constexpr double penalty = 5;          // s: Linkerd2's, of a failure without a Retry-After
 
-  std::optional<server_index> pick(const errand& what, time_point now) override {
+  std::optional<server_index> pick(const pick_request& what, time_point now) override {
     const auto [first, second] = two_of(what.candidates, random_);
     return load(first, now) <= load(second, now) ? first : second;
   }
@@ -51,10 +51,10 @@ class p2c_peak_ewma final : public counting_contender {
 // --- brpc
 // ---------------------------------------------------------------------------------------------------
 
-class brpc_p2c final : public counting_contender {
+class brpc_p2c final : public counting_policy {
  public:
-  brpc_p2c(const contest& of, std::uint64_t seed, std::size_t choices)
-      : counting_contender(of, seed),
+  brpc_p2c(const policy_context& of, std::uint64_t seed, std::size_t choices)
+      : counting_policy(of, seed),
         choices_(choices),
         deadline_(to_seconds(of.deadline)),
         nodes_(of.servers) {
@@ -72,7 +72,7 @@ class brpc_p2c final : public counting_contender {
     time_point since{};
   };
 
-  std::optional<server_index> pick(const errand& what, time_point now) override {
+  std::optional<server_index> pick(const pick_request& what, time_point now) override {
     sampled_.clear();
     sample(what.candidates, choices_, random_, sampled_);
     return least(sampled_, random_, [&](server_index each) { return score(each, now); });
@@ -105,9 +105,9 @@ class brpc_p2c final : public counting_contender {
 // --- Kratos
 // -------------------------------------------------------------------------------------------------
 
-class kratos final : public counting_contender {
+class kratos final : public counting_policy {
  public:
-  kratos(const contest& of, std::uint64_t seed) : counting_contender(of, seed), nodes_(of.servers) {}
+  kratos(const policy_context& of, std::uint64_t seed) : counting_policy(of, seed), nodes_(of.servers) {}
 
   void appeared(server_index which, time_point) override { nodes_[which] = {}; }
 
@@ -127,7 +127,7 @@ class kratos final : public counting_contender {
     time_point predicted_at{};
   };
 
-  std::optional<server_index> pick(const errand& what, time_point now) override {
+  std::optional<server_index> pick(const pick_request& what, time_point now) override {
     auto [better, worse] = two_of(what.candidates, random_);
     if (weight(worse, now) > weight(better, now)) std::swap(better, worse);
     if (now - nodes_[worse].picked > forced_after) better = worse;
@@ -187,19 +187,19 @@ void peak_ewma::add(double sample, time_point now) {
 
 double peak_ewma::at(time_point now) const { return value_ * fading(now - since_, default_decay); }
 
-std::unique_ptr<contender> make_p2c_peak_ewma(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_p2c_peak_ewma(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<p2c_peak_ewma>(of, seed, failures::count_as_answers);
 }
-std::unique_ptr<contender> make_p2c_peak_ewma_penalised(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_p2c_peak_ewma_penalised(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<p2c_peak_ewma>(of, seed, failures::count_as_peaks);
 }
-std::unique_ptr<contender> make_brpc_p2c(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_brpc_p2c(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<brpc_p2c>(of, seed, 2);
 }
-std::unique_ptr<contender> make_brpc_p2c4(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_brpc_p2c4(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<brpc_p2c>(of, seed, 4);
 }
-std::unique_ptr<contender> make_kratos(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_kratos(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<kratos>(of, seed);
 }
 

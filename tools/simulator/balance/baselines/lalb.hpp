@@ -10,10 +10,10 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
-std::unique_ptr<contender> make_lalb(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_lalb(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

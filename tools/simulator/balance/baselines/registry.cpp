@@ -17,7 +17,7 @@ namespace troupe::simulator {
 
 namespace {
 
-using maker = std::function<std::unique_ptr<contender>(const contest&, std::uint64_t)>;
+using maker = std::function<std::unique_ptr<policy>(const policy_context&, std::uint64_t)>;
 
 struct entry {
   std::string name;
@@ -25,7 +25,7 @@ struct entry {
 };
 
 maker prequal_with(const prequal_options& how) {
-  return [how](const contest& of, std::uint64_t seed) { return make_prequal(of, seed, how); };
+  return [how](const policy_context& of, std::uint64_t seed) { return make_prequal(of, seed, how); };
 }
 
 constexpr prequal_options hcl_ejecting{.upon_failure = prequal_options::failures::eject};
@@ -100,13 +100,13 @@ std::optional<double> quantile_of(std::string_view name) {
 
 }  // namespace
 
-std::vector<std::string> contender_names() {
+std::vector<std::string> policy_names() {
   std::vector<std::string> names;
   for (const auto& each : everybody()) names.push_back(each.name);
   return names;
 }
 
-result<std::unique_ptr<contender>> make_contender(std::string_view name, const contest& of,
+result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
                                                   std::uint64_t seed) {
   for (const auto& each : everybody())
     if (each.name == name) return each.make(of, seed);

@@ -57,9 +57,9 @@ balancing::outcome outcome_of(ending how) {
   return balancing::outcome::failure;
 }
 
-class troupe_replicas final : public contender {
+class troupe_replicas final : public policy {
  public:
-  troupe_replicas(const contest& of, std::uint64_t seed, balancing::policy_kind by)
+  troupe_replicas(const policy_context& of, std::uint64_t seed, balancing::policy_kind by)
       : of_(of),
         settings_(options_with(of.settings).value().balance),
         set_(settings_, mix(seed), time_point{}),
@@ -68,7 +68,7 @@ class troupe_replicas final : public contender {
         replicas_(of.servers, nobody),
         missed_(of.servers) {}
 
-  std::optional<server_index> choose(const errand& what, time_point now) override {
+  std::optional<server_index> choose(const pick_request& what, time_point now) override {
     balancing::request wanted;
     wanted.group = balancing::replica_set::group_of(what.method);
     wanted.key = what.key;
@@ -151,7 +151,7 @@ class troupe_replicas final : public contender {
     time_point at;
     balancing::picked_replica what;
   };
-  contest of_;
+  policy_context of_;
   balancing::options settings_;
   balancing::replica_set set_;
   std::unique_ptr<balancing::policy> policy_;
@@ -181,11 +181,11 @@ result<router::options> options_with(const settings& changed) {
   return all;
 }
 
-std::unique_ptr<contender> make_dynamic_score(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_dynamic_score(const policy_context& of, std::uint64_t seed) {
   return make_troupe(of, seed, balancing::policy_kind::dynamic_score);
 }
 
-std::unique_ptr<contender> make_troupe(const contest& of, std::uint64_t seed, balancing::policy_kind by) {
+std::unique_ptr<policy> make_troupe(const policy_context& of, std::uint64_t seed, balancing::policy_kind by) {
   return std::make_unique<troupe_replicas>(of, seed, by);
 }
 

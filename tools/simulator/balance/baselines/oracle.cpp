@@ -8,11 +8,11 @@ namespace troupe::simulator {
 
 namespace {
 
-class rif_oracle final : public contender {
+class rif_oracle final : public policy {
  public:
-  rif_oracle(const contest& of, std::uint64_t seed) : truth_(*of.oracle), random_(seed) {}
+  rif_oracle(const policy_context& of, std::uint64_t seed) : truth_(*of.oracle), random_(seed) {}
 
-  std::optional<server_index> choose(const errand& what, time_point) override {
+  std::optional<server_index> choose(const pick_request& what, time_point) override {
     return least(what.candidates, random_, [&](server_index each) {
       return truth_.in_flight(each) / std::max(1e-9, truth_.workers(each));
     });
@@ -24,11 +24,11 @@ class rif_oracle final : public contender {
   random_source random_;
 };
 
-class oracle final : public contender {
+class oracle final : public policy {
  public:
-  oracle(const contest& of, std::uint64_t seed) : truth_(*of.oracle), random_(seed) {}
+  oracle(const policy_context& of, std::uint64_t seed) : truth_(*of.oracle), random_(seed) {}
 
-  std::optional<server_index> choose(const errand& what, time_point) override {
+  std::optional<server_index> choose(const pick_request& what, time_point) override {
     return least(what.candidates, random_, [&](server_index each) { return expected(each); });
   }
   void ended(const verdict&, time_point) override {}
@@ -49,12 +49,12 @@ class oracle final : public contender {
 
 }  // namespace
 
-std::unique_ptr<contender> make_rif_oracle(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_rif_oracle(const policy_context& of, std::uint64_t seed) {
   TROUPE_INVARIANT(of.oracle != nullptr);
   return std::make_unique<rif_oracle>(of, seed);
 }
 
-std::unique_ptr<contender> make_oracle(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_oracle(const policy_context& of, std::uint64_t seed) {
   TROUPE_INVARIANT(of.oracle != nullptr);
   return std::make_unique<oracle>(of, seed);
 }

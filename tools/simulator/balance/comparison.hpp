@@ -1,4 +1,4 @@
-// Scenarios times contenders times seeds: medians, the table with its aims, JSON, pictures.
+// Scenarios times policies times seeds: medians, the table with its thresholds, JSON, charts.
 #pragma once
 
 #include <cstdint>
@@ -14,17 +14,17 @@
 
 namespace troupe::simulator {
 
-struct tournament_options {
-  std::vector<std::string> contenders;  // empty: everybody, and "troupe"
+struct comparison_options {
+  std::vector<std::string> policies;  // empty: everybody, and "troupe"
   std::vector<std::uint64_t> seeds{1, 2, 3, 4, 5};
   double shorten = 1;  // a run without incidents and windows lasts this share of its time, in (0, 1]
   unsigned threads = 2;
-  std::map<std::string, double> settings;  // contest::settings
+  std::map<std::string, double> settings;  // policy_context::settings
 };
 
-/// What one contender came to in one cell.
+/// What one policy came to in one cell.
 struct standing {
-  std::string contender;
+  std::string policy;
   std::string absent;                     // why it did not take part; empty when it did
   std::map<std::string, double> figures;  // medians over the seeds
   std::map<std::string, std::vector<double>> by_seed;
@@ -40,16 +40,16 @@ struct cell_result {
 };
 
 /// `file` is every cell of the scenario's file.
-verdict_on_aim judge(const std::vector<const cell_result*>& file, const cell_result& cell, const aim& wanted);
+threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell, const threshold& wanted);
 
-/// Errors: invalid_argument for a contender that is not known.
-result<std::vector<cell_result>> hold_tournament(std::vector<scenario> cells, const tournament_options& how);
+/// Errors: invalid_argument for a policy that is not known.
+result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells, const comparison_options& how);
 
 /// For people; figures with three significant digits.
 std::string table(const std::vector<cell_result>& results);
-std::string json(const std::vector<cell_result>& results, const tournament_options& how);
+std::string json(const std::vector<cell_result>& results, const comparison_options& how);
 /// A file for each scenario with a grid (figure by x), and for each cell with incidents (share of load of
-/// each server over time, for every contender). Errors: unavailable.
-result<void> write_pictures(const std::vector<cell_result>& results, const std::filesystem::path& folder);
+/// each server over time, for every policy). Errors: unavailable.
+result<void> write_charts(const std::vector<cell_result>& results, const std::filesystem::path& folder);
 
 }  // namespace troupe::simulator

@@ -18,7 +18,7 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
@@ -39,10 +39,10 @@ class peak_ewma {
   time_point since_{};
 };
 
-std::unique_ptr<contender> make_p2c_peak_ewma(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_p2c_peak_ewma_penalised(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_brpc_p2c(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_brpc_p2c4(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_kratos(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_p2c_peak_ewma(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_p2c_peak_ewma_penalised(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_brpc_p2c(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_brpc_p2c4(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_kratos(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-#include "tournament.hpp"
+#include "comparison.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -42,7 +42,7 @@ void settle(standing& into, const std::vector<outcome>& outcomes) {
 /// Everything to be run, and what it came to.
 class schedule {
  public:
-  schedule(std::vector<cell_result>& cells, const tournament_options& how) : cells_(cells), how_(how) {
+  schedule(std::vector<cell_result>& cells, const comparison_options& how) : cells_(cells), how_(how) {
     for (std::size_t c = 0; c < cells.size(); ++c) {
       outcomes_.emplace_back(cells[c].standings.size());
       for (std::size_t s = 0; s < cells[c].standings.size(); ++s) {
@@ -66,7 +66,7 @@ class schedule {
  private:
   void run_one(const job& what, progress& bar) {
     const auto& cell = cells_[what.cell];
-    const auto& name = cell.standings[what.standing].contender;
+    const auto& name = cell.standings[what.standing].policy;
     auto settings = how_.settings;
     settings.insert(cell.what.ours.begin(), cell.what.ours.end());
     auto came = run(cell.what, {name, settings}, how_.seeds[what.seed]);
@@ -81,7 +81,7 @@ class schedule {
   }
 
   std::vector<cell_result>& cells_;
-  const tournament_options& how_;
+  const comparison_options& how_;
   std::vector<job> jobs_;
   std::vector<std::vector<std::vector<outcome>>> outcomes_;
   std::mutex mutex_;
@@ -96,7 +96,7 @@ std::optional<double> cell_result::figure(const std::string& who, const std::str
     return name.starts_with("goodput") || name.starts_with("local") ? value > *found : value < *found;
   };
   for (const auto& each : standings) {
-    const bool asked = who == "best_published" ? published(what, each.contender) : each.contender == who;
+    const bool asked = who == "best_published" ? published(what, each.policy) : each.policy == who;
     const auto at = each.figures.find(name);
     if (!asked || at == each.figures.end()) continue;
     if (!found || better(at->second)) found = at->second;
@@ -104,15 +104,15 @@ std::optional<double> cell_result::figure(const std::string& who, const std::str
   return found;
 }
 
-result<std::vector<cell_result>> hold_tournament(std::vector<scenario> cells, const tournament_options& how) {
-  auto names = contender_names();
+result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells, const comparison_options& how) {
+  auto names = policy_names();
   names.emplace_back("troupe");
   std::vector<cell_result> results;
   for (auto& each : cells) {
     shorten(each, how.shorten);
     cell_result cell{std::move(each), {}};
-    for (const auto& name : how.contenders.empty() ? names : how.contenders)
-      cell.standings.push_back({.contender = name, .absent = unfit({name}, cell.what)});
+    for (const auto& name : how.policies.empty() ? names : how.policies)
+      cell.standings.push_back({.policy = name, .absent = unfit({name}, cell.what)});
     results.push_back(std::move(cell));
   }
   schedule all(results, how);

@@ -69,12 +69,12 @@ class even_share {
   double owed_ = 0;
 };
 
-class prequal final : public contender {
+class prequal final : public policy {
  public:
-  prequal(const contest& of, std::uint64_t seed, const prequal_options& how)
+  prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how)
       : how_(how), workers_(of.workers), random_(seed), pool_(pool_size), ejected_(of.servers) {}
 
-  std::optional<server_index> choose(const errand& what, time_point now) override;
+  std::optional<server_index> choose(const pick_request& what, time_point now) override;
   void ended(const verdict& what, time_point now) override;
 
   void probe(time_point, std::vector<server_index>& out) override {
@@ -116,7 +116,7 @@ class prequal final : public contender {
   bool oldest_next_ = true;
 };
 
-std::optional<server_index> prequal::choose(const errand& what, time_point now) {
+std::optional<server_index> prequal::choose(const pick_request& what, time_point now) {
   // Where requests are tied to some of the servers, those are the service that the paper speaks of, and one
   // pool that has room for all serves them all: probes go to the request's own candidates.
   const bool restricted = what.candidates.size() < present_.size();
@@ -222,11 +222,11 @@ void prequal::ended(const verdict& what, time_point now) {
   pool(what.from, load, now);
 }
 
-class yarp_p2c final : public contender {
+class yarp_p2c final : public policy {
  public:
-  yarp_p2c(const contest& of, std::uint64_t seed) : random_(seed), rif_(of.servers, 0) {}
+  yarp_p2c(const policy_context& of, std::uint64_t seed) : random_(seed), rif_(of.servers, 0) {}
 
-  std::optional<server_index> choose(const errand& what, time_point) override {
+  std::optional<server_index> choose(const pick_request& what, time_point) override {
     const auto [first, second] = two_of(what.candidates, random_);
     return rif_[first] <= rif_[second] ? first : second;
   }
@@ -303,11 +303,11 @@ double prequal_reuse(double pool, double servers, double probes, double removals
   return surplus <= 0 ? most_uses : std::clamp((1 + pool_growth) / surplus, 1., most_uses);
 }
 
-std::unique_ptr<contender> make_prequal(const contest& of, std::uint64_t seed, const prequal_options& how) {
+std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how) {
   return std::make_unique<prequal>(of, seed, how);
 }
 
-std::unique_ptr<contender> make_yarp_p2c(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_yarp_p2c(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<yarp_p2c>(of, seed);
 }
 

@@ -15,13 +15,13 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
 /// 0: unusable. `error_share` is the share of the requests that failed.
 double grpc_weight(double qps, double utilisation, double error_share);
 
-std::unique_ptr<contender> make_weighted_round_robin(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_weighted_round_robin(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

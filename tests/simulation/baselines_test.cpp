@@ -1,4 +1,4 @@
-// The published contenders: each one's rule, fed by hand. They are what the project's own score is compared
+// The published policies: each one's rule, fed by hand. They are what the project's own score is compared
 // with, so they must be neither worse nor better than their sources say (published_figures_test.cpp).
 #include <algorithm>
 #include <array>
@@ -11,10 +11,10 @@
 
 #include <troupe/balancing/policy_kind.hpp>
 
-#include "simulator/balance/contenders/c3.hpp"
-#include "simulator/balance/contenders/peak_ewma.hpp"
-#include "simulator/balance/contenders/prequal.hpp"
-#include "simulator/balance/contenders/weighted_round_robin.hpp"
+#include "simulator/balance/baselines/c3.hpp"
+#include "simulator/balance/baselines/peak_ewma.hpp"
+#include "simulator/balance/baselines/prequal.hpp"
+#include "simulator/balance/baselines/weighted_round_robin.hpp"
 
 namespace {
 
@@ -44,7 +44,7 @@ struct known_truth : truth {
   duration mean_work() const override { return 10ms; }
 };
 
-/// One contender before `servers` servers, at a time that the test moves.
+/// One policy before `servers` servers, at a time that the test moves.
 class bench {
  public:
   explicit bench(std::uint32_t servers) : all(servers) {
@@ -59,11 +59,11 @@ class bench {
   }
 
   void enter(const std::string& name) {
-    auto made = make_contender(name, of, contest_seed);
+    auto made = make_policy(name, of, contest_seed);
     REQUIRE(made);
     enter(std::move(*made));
   }
-  void enter(std::unique_ptr<contender> made) {
+  void enter(std::unique_ptr<policy> made) {
     who = std::move(made);
     for (const auto each : all) who->appeared(each, now);
   }
@@ -103,15 +103,15 @@ class bench {
   }
 
   time_point now{100s};
-  contest of;
+  policy_context of;
   std::vector<server_index> all;
   std::vector<server_index> probes;
-  std::unique_ptr<contender> who;
+  std::unique_ptr<policy> who;
 };
 
 /// The published ones, and our policies over our own statistics.
 std::vector<std::string> all_names() {
-  auto names = contender_names();
+  auto names = policy_names();
   for (const auto kind : balancing::policy_kinds()) names.push_back("troupe:" + std::string(to_string(kind)));
   return names;
 }
@@ -167,14 +167,14 @@ TEST_SUITE("contenders") {
   }
 
   TEST_CASE("a name that nobody has is answered with those there are") {
-    const auto made = make_contender("best", {}, contest_seed);
+    const auto made = make_policy("best", {}, contest_seed);
     REQUIRE(!made);
     CHECK(made.error().code == code::invalid_argument);
     CHECK(made.error().text.find("p2c_peak_ewma") != std::string::npos);
-    contest of;
+    policy_context of;
     of.servers = 1;
-    CHECK(make_contender("hcl_q.99", of, contest_seed));
-    CHECK(!make_contender("hcl_q1.5", of, contest_seed));
+    CHECK(make_policy("hcl_q.99", of, contest_seed));
+    CHECK(!make_policy("hcl_q1.5", of, contest_seed));
   }
 
   TEST_CASE("round robin takes turns, and least loaded and two choices take who has fewer in flight") {

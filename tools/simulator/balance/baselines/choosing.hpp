@@ -1,4 +1,4 @@
-// What most contenders have in common: their own requests in flight, two servers at random, the least of
+// What most policies have in common: their own requests in flight, two servers at random, the least of
 // many.
 //
 // Randomness is in the router (its seed), never in the order of servers: equal servers are drawn from alike,
@@ -11,16 +11,16 @@
 #include <span>
 #include <vector>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
-/// A contender that knows how many of its requests each server has.
-class counting_contender : public contender {
+/// A policy that knows how many of its requests each server has.
+class counting_policy : public policy {
  public:
-  counting_contender(const contest& of, std::uint64_t seed) : random_(seed), in_flight_(of.servers, 0) {}
+  counting_policy(const policy_context& of, std::uint64_t seed) : random_(seed), in_flight_(of.servers, 0) {}
 
-  std::optional<server_index> choose(const errand& what, time_point now) final {
+  std::optional<server_index> choose(const pick_request& what, time_point now) final {
     const auto chosen = pick(what, now);
     if (chosen) ++in_flight_[*chosen];
     return chosen;
@@ -32,7 +32,7 @@ class counting_contender : public contender {
 
  protected:
   /// As `choose`, before the request counts.
-  virtual std::optional<server_index> pick(const errand& what, time_point now) = 0;
+  virtual std::optional<server_index> pick(const pick_request& what, time_point now) = 0;
   /// As `ended`, when the request counts no more.
   virtual void learn(const verdict& what, time_point now) { (void)what, (void)now; }
 

@@ -12,7 +12,7 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
@@ -30,10 +30,10 @@ double c3_score(const c3_feedback& of, double in_flight, double clients);
 double c3_cubic_rate(duration since, double rate_then);
 
 /// Ranking and rate control, as the paper has it.
-std::unique_ptr<contender> make_c3(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_c3(const policy_context& of, std::uint64_t seed);
 /// The ranking alone. The rates start at 10 requests per 20 ms and server, and a router that has more to send
 /// than that from the start is throttled further with every answer: no receiving rate ever exceeds the
 /// sending rate. The rank without the rates has no such floor.
-std::unique_ptr<contender> make_c3_ranking(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_c3_ranking(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

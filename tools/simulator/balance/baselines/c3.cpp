@@ -74,10 +74,10 @@ struct node {
 
 enum class rates : bool { unlimited, controlled };
 
-class c3 final : public counting_contender {
+class c3 final : public counting_policy {
  public:
-  c3(const contest& of, std::uint64_t seed, rates how)
-      : counting_contender(of, seed), rates_(how), clients_(of.routers), nodes_(of.servers) {}
+  c3(const policy_context& of, std::uint64_t seed, rates how)
+      : counting_policy(of, seed), rates_(how), clients_(of.routers), nodes_(of.servers) {}
 
   time_point held_until() const override { return held_until_; }
   void appeared(server_index which, time_point) override { nodes_[which] = {}; }
@@ -87,7 +87,7 @@ class c3 final : public counting_contender {
   static constexpr double enough = 1 - 1e-6;
 
   // The best of those that have a token is the first in the order of scores that has one.
-  std::optional<server_index> pick(const errand& what, time_point now) override {
+  std::optional<server_index> pick(const pick_request& what, time_point now) override {
     if (rates_ == rates::unlimited)
       return least(what.candidates, random_, [&](server_index each) { return score(each); });
     const auto best = least(what.candidates, random_, [&](server_index each) {
@@ -146,10 +146,10 @@ double c3_cubic_rate(duration since, double rate_then) {
   return curve * beyond * beyond * beyond + rate_then;
 }
 
-std::unique_ptr<contender> make_c3(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_c3(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<c3>(of, seed, rates::controlled);
 }
-std::unique_ptr<contender> make_c3_ranking(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_c3_ranking(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<c3>(of, seed, rates::unlimited);
 }
 

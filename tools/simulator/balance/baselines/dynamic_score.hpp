@@ -1,20 +1,20 @@
 // Ours: the statistics, the score and the ejection of the room `balance`, the very code that runs in a
-// router, as one contender. One attempt a request, as everybody here: what retries add is the whole router's.
+// router, as one policy. One attempt a request, as everybody here: what retries add is the whole router's.
 #pragma once
 
 #include <troupe/balancing/policy_kind.hpp>
 #include <troupe/router/core/options.hpp>
 
 #include "../../option_names.hpp"
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
-/// Of `contest::settings`, which `options_with` must take, it has balance's.
-std::unique_ptr<contender> make_dynamic_score(const contest& of, std::uint64_t seed);
+/// Of `policy_context::settings`, which `options_with` must take, it has balance's.
+std::unique_ptr<policy> make_dynamic_score(const policy_context& of, std::uint64_t seed);
 
 /// The same statistics and ejection under another of our policies.
-std::unique_ptr<contender> make_troupe(const contest& of, std::uint64_t seed, balancing::policy_kind by);
+std::unique_ptr<policy> make_troupe(const policy_context& of, std::uint64_t seed, balancing::policy_kind by);
 
 /// Adds an option of balance, retry or routing that is to differ: of ours all have the first, and only the
 /// whole router the others. Errors: invalid_argument, for a name that is none, and for a value out of its

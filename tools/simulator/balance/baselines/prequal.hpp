@@ -13,14 +13,14 @@
 // The paper's servers answer a probe with the median latency of recent requests that met about the same RIF.
 // Troupe's load report has no such table; the estimate is service_time * max(1, (in_flight + 1) / workers),
 // what a request that arrives now would meet. It is fresher than a median of the past, so it flatters the
-// contender if anything.
+// policy if anything.
 #pragma once
 
 #include <algorithm>
 #include <memory>
 #include <vector>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
@@ -105,10 +105,10 @@ struct prequal_options {
 double prequal_reuse(double pool, double servers, double probes, double removals);
 
 /// Bounds: shares and quantiles in [0, 1], rates >= 0.
-std::unique_ptr<contender> make_prequal(const contest& of, std::uint64_t seed, const prequal_options& how);
+std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how);
 
 /// YARP's Po2C as Prequal describes it (section 5.2): two at random, the lower RIF by what each said when it
 /// was last polled, every 500 ms.
-std::unique_ptr<contender> make_yarp_p2c(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_yarp_p2c(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator

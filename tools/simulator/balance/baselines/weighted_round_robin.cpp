@@ -25,12 +25,12 @@ struct node {
   double deadline = 0;  // of its next turn
 };
 
-class weighted_round_robin final : public contender {
+class weighted_round_robin final : public policy {
  public:
-  weighted_round_robin(const contest& of, std::uint64_t seed)
+  weighted_round_robin(const policy_context& of, std::uint64_t seed)
       : random_(seed), workers_(of.workers), nodes_(of.servers) {}
 
-  std::optional<server_index> choose(const errand& what, time_point now) override {
+  std::optional<server_index> choose(const pick_request& what, time_point now) override {
     if (now >= renewed_ + renewal || renewed_ == time_point{}) renew(now);
     const auto turn =
         least(what.candidates, random_, [&](server_index each) { return nodes_[each].deadline; });
@@ -104,7 +104,7 @@ double grpc_weight(double qps, double utilisation, double error_share) {
   return qps / (utilisation + error_share * error_penalty);
 }
 
-std::unique_ptr<contender> make_weighted_round_robin(const contest& of, std::uint64_t seed) {
+std::unique_ptr<policy> make_weighted_round_robin(const policy_context& of, std::uint64_t seed) {
   return std::make_unique<weighted_round_robin>(of, seed);
 }
 

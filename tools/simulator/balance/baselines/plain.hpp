@@ -7,13 +7,13 @@
 
 #include <memory>
 
-#include "../contender.hpp"
+#include "../policy.hpp"
 
 namespace troupe::simulator {
 
-std::unique_ptr<contender> make_random(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_round_robin(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_least_loaded(const contest& of, std::uint64_t seed);
-std::unique_ptr<contender> make_p2c_least(const contest& of, std::uint64_t seed);
+std::unique_ptr<policy> make_random(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_round_robin(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_least_loaded(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_p2c_least(const policy_context& of, std::uint64_t seed);
 
 }  // namespace troupe::simulator
