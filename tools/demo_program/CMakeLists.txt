@@ -1,6 +1,6 @@
 # What tools/demo runs.
 troupe_add_tool(troupe-demo
-  SOURCES incidents.cpp live_view.cpp main.cpp report.cpp stage.cpp tick_reader.cpp
+  SOURCES incidents.cpp live_view.cpp main.cpp report.cpp fixture.cpp tick_reader.cpp
   LINKS troupe_static_gateway local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_add_idl(troupe-demo
   "${PROJECT_SOURCE_DIR}/examples/feed/feed.capnp" "${PROJECT_SOURCE_DIR}/examples/search/search.capnp")

@@ -25,7 +25,7 @@ std::string percent(double share) { return std::to_string(std::lround(share * 10
 /// One incident being watched: from `begin` to `finish`.
 class watch {
  public:
-  watch(stage& on, std::string name, std::string what) : on_(on) {
+  watch(fixture& on, std::string name, std::string what) : on_(on) {
     found_.name = std::move(name);
     found_.what = std::move(what);
     begun_ = runtime::now();
@@ -62,17 +62,17 @@ class watch {
   }
 
  private:
-  stage& on_;
+  fixture& on_;
   incident found_;
   time_point begun_;
 };
 
-bool serves(const stage& on, const std::string& service, const std::string& node) {
+bool serves(const fixture& on, const std::string& service, const std::string& node) {
   const auto view = on.seen_by_fronts(service, node);
   return view.known && !view.shunned;
 }
 
-result<incident> kill_one(stage& on, duration length) {
+result<incident> kill_one(fixture& on, duration length) {
   watch seen(on, "kill", std::string("SIGKILL to ") + killed_node);
   if (const auto done = on.cluster().kill(killed_node, SIGKILL); !done) return done.error();
   seen.found().shunned_after =
@@ -83,7 +83,7 @@ result<incident> kill_one(stage& on, duration length) {
   return seen.finish();
 }
 
-result<incident> freeze_one(stage& on, duration length) {
+result<incident> freeze_one(fixture& on, duration length) {
   watch seen(on, "freeze", "SIGSTOP to shard1-2, SIGCONT later");
   if (const auto done = on.cluster().pause("shard1-2"); !done) return done.error();
   seen.found().shunned_after =
@@ -106,7 +106,7 @@ result<incident> freeze_one(stage& on, duration length) {
   return seen.finish();
 }
 
-result<incident> add_one(stage& on, duration length) {
+result<incident> add_one(fixture& on, duration length) {
   watch seen(on, "add", "one more replica of shard0");
   const auto added = on.cluster().add("shard0");
   if (!added) return added.error();
@@ -116,7 +116,7 @@ result<incident> add_one(stage& on, duration length) {
   return seen.finish();
 }
 
-result<incident> slow_one(stage& on, duration length) {
+result<incident> slow_one(fixture& on, duration length) {
   const auto earlier = on.requests();
   std::this_thread::sleep_for(std::chrono::seconds(1));
   const auto before = on.requests();
@@ -142,7 +142,7 @@ result<incident> slow_one(stage& on, duration length) {
   return seen.finish();
 }
 
-result<incident> restart_one(stage& on, duration length) {
+result<incident> restart_one(fixture& on, duration length) {
   watch seen(on, "restart", "SIGTERM to shard1-1, started again");
   if (const auto done = on.cluster().restart("shard1-1"); !done) return done.error();
   const auto stopped = seen.elapsed();
@@ -155,7 +155,7 @@ result<incident> restart_one(stage& on, duration length) {
   return seen.finish();
 }
 
-result<incident> kill_streaming(stage& on, duration length) {
+result<incident> kill_streaming(fixture& on, duration length) {
   const auto before = on.ticks();
   watch seen(on, "stream", "SIGKILL to " + before.from + ", from which a stream of ticks comes");
   if (const auto done = on.cluster().kill(before.from, SIGKILL); !done) return done.error();
@@ -171,10 +171,10 @@ result<incident> kill_streaming(stage& on, duration length) {
 
 }  // namespace
 
-result<std::vector<incident>> run_incidents(stage& on, duration length, const narrator& say) {
+result<std::vector<incident>> run_incidents(fixture& on, duration length, const narrator& say) {
   struct act {
     const char* announcement;
-    result<incident> (*run)(stage&, duration);
+    result<incident> (*run)(fixture&, duration);
   };
   constexpr act acts[] = {
       {"killing a replica (SIGKILL)", kill_one},

@@ -10,7 +10,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
-#include "stage.hpp"
+#include "fixture.hpp"
 
 namespace troupe::demo {
 
@@ -35,6 +35,6 @@ inline constexpr const char* killed_node = "shard0-1";
 using narrator = std::function<void(const std::string&)>;
 
 /// All of them in their order. `length`: about how long each is watched.
-result<std::vector<incident>> run_incidents(stage& on, duration length, const narrator& say);
+result<std::vector<incident>> run_incidents(fixture& on, duration length, const narrator& say);
 
 }  // namespace troupe::demo

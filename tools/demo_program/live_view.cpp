@@ -14,7 +14,7 @@ constexpr auto nap = std::chrono::milliseconds(50);
 
 }  // namespace
 
-live_view::live_view(const stage& of)
+live_view::live_view(const fixture& of)
     : of_(of), begun_(runtime::now()), last_(begun_), taken_(of.requests()), thread_([this] { run(); }) {}
 
 live_view::~live_view() {

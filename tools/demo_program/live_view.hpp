@@ -6,20 +6,20 @@
 #include <string>
 #include <thread>
 
-#include "stage.hpp"
+#include "fixture.hpp"
 
 namespace troupe::demo {
 
 class live_view {
  public:
-  explicit live_view(const stage& of);
+  explicit live_view(const fixture& of);
   ~live_view();
 
  private:
   void run();
   std::string line();
 
-  const stage& of_;
+  const fixture& of_;
   time_point begun_;
   time_point last_;
   std::map<std::string, std::uint64_t> taken_;

@@ -20,7 +20,7 @@
 #include "incidents.hpp"
 #include "live_view.hpp"
 #include "report.hpp"
-#include "stage.hpp"
+#include "fixture.hpp"
 
 namespace {
 
@@ -29,7 +29,7 @@ enum exit_code : int { passed = 0, calls_failed = 1, not_run = 2 };
 void say(const std::string& text) { std::fprintf(stderr, "\n== %s\n", text.c_str()); }
 
 /// For whoever wants to look around.
-void go_on(troupe::demo::stage& on, const troupe::demo::settings& how) {
+void go_on(troupe::demo::fixture& on, const troupe::demo::settings& how) {
   on.begin(how);
   say("all of it goes on, with its page at " + on.page() + "; Ctrl+C ends it");
   say("operator token, for the page's actions and its Calls view: " +
@@ -59,10 +59,10 @@ int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
 
   say("starting a cluster from " + how.cluster_file.string());
-  auto set = demo::stage::set(how);
+  auto set = demo::fixture::set(how);
   if (!set) return std::fprintf(stderr, "troupe-demo: %s\n", set.error().text.c_str()), not_run;
   auto& on = **set;
-  demo::findings found;
+  demo::results found;
   found.processes = on.cluster().nodes().size();
   say(std::to_string(found.processes) +
       " processes serve; a steady load of queries and clicks begins. The page: " + on.page());

@@ -25,7 +25,7 @@ json summary_json(const load::summary& what) {
 
 }  // namespace
 
-std::string as_table(const findings& what) {
+std::string as_table(const results& what) {
   std::array<char, 512> line{};
   std::string text =
       "\nwhat happened   calls  failed  p99 before  p99 after  shunned after  dead after  serves after\n";
@@ -60,7 +60,7 @@ std::string as_table(const findings& what) {
   return text;
 }
 
-std::string as_json(const findings& what) {
+std::string as_json(const results& what) {
   json incidents = json::array();
   for (const auto& each : what.incidents) {
     json fields = {{"name", each.name},

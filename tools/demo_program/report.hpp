@@ -11,7 +11,7 @@
 
 namespace troupe::demo {
 
-struct findings {
+struct results {
   std::size_t processes = 0;
   duration length{0};
   std::uint64_t calls = 0;  // idempotent
@@ -29,7 +29,7 @@ struct findings {
   }
 };
 
-std::string as_table(const findings& what);
-std::string as_json(const findings& what);
+std::string as_table(const results& what);
+std::string as_json(const results& what);
 
 }  // namespace troupe::demo

@@ -8,7 +8,7 @@ target_include_directories(actors_idl PUBLIC "${tests}" "${PROJECT_SOURCE_DIR}/e
 
 troupe_add_tool(chaos_actors_server SOURCES chaos_actors_server.cpp skewed_clock.cpp LINKS actors_idl)
 troupe_add_tool(chaos_actors
-  SOURCES chaos_actors.cpp ../choice/own_loopback.cpp
+  SOURCES chaos_actors.cpp ../load_balancing/network_namespace.cpp
   LINKS actors_idl local_cluster troupe_load CLI11::CLI11)
 add_dependencies(chaos_actors chaos_actors_server)
 add_dependencies(benchmarks chaos_actors)

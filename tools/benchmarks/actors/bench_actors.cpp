@@ -15,7 +15,7 @@
 #include "../memory_of.hpp"
 #include "actors.troupe.hpp"
 #include "cell.troupe.hpp"
-#include "stage.hpp"
+#include "fixture.hpp"
 
 namespace {
 
@@ -24,10 +24,10 @@ using namespace troupe::actors_bench;
 
 constexpr int rounds = 7;
 
-struct keepers : stage {
+struct keepers : fixture {
   explicit keepers(unsigned replicas, const std::vector<std::string>& arguments = {},
                    kept_in store = kept_in::sqlite)
-      : stage({{"keeper", "bench_actors_server", replicas, arguments}}, store) {
+      : fixture({{"keeper", "bench_actors_server", replicas, arguments}}, store) {
     std::this_thread::sleep_for(1s);  // until each has its shards
   }
 

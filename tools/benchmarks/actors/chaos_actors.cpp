@@ -14,10 +14,10 @@
 
 #include "runtime/clock.hpp"
 
-#include "../choice/own_loopback.hpp"
+#include "../load_balancing/network_namespace.hpp"
 #include "bank/audit.hpp"
 #include "cell.troupe.hpp"
-#include "stage.hpp"
+#include "fixture.hpp"
 #include "virtual_actors/history.hpp"
 
 namespace {
@@ -144,15 +144,15 @@ enum class fault : std::uint8_t { killed, frozen, drained, cut_off };
 
 /// Gives what ends it.
 std::function<void()> begin(fault what, const local::node_status& of, local::local_cluster& in,
-                            const choice::own_loopback& network) {
+                            const load_balancing::network_namespace& network) {
   const auto port = parse_endpoint(of.address)->port;
-  if (what == fault::cut_off) return must(network.cut(port)), [&network, port] { must(network.mend(port)); };
+  if (what == fault::cut_off) return must(network.cut(port)), [&network, port] { must(network.restore(port)); };
   if (what == fault::frozen) return must(in.pause(of.name)), [&in, of] { must(in.resume(of.name)); };
   must(in.kill(of.name, what == fault::killed ? SIGKILL : SIGTERM));
   return [&in, of] { must(in.restart(of.name)); };
 }
 
-void make_trouble(local::local_cluster& in, const choice::own_loopback& network, duration time,
+void inject_faults(local::local_cluster& in, const load_balancing::network_namespace& network, duration time,
                   std::uint64_t seed) {
   random_source random(seed);
   const auto pause = [&](double most) { std::this_thread::sleep_for(from_seconds(random.between(0, most))); };
@@ -201,11 +201,11 @@ int main(int argc, char** argv) {
   parser.add_flag("--postgres", on_postgres, "else the store is SQLite");
   CLI11_PARSE(parser, argc, argv);
   try {
-    const auto network = must(choice::own_loopback::enter());
-    stage it(skewed_nodes(), on_postgres ? kept_in::postgres : kept_in::sqlite);
+    const auto network = must(load_balancing::network_namespace::enter());
+    fixture it(skewed_nodes(), on_postgres ? kept_in::postgres : kept_in::sqlite);
     register_watch leased(*it.caller, "test.Cell", true), fenced(*it.caller, "test.Fenced", false);
     bank_watch bank(*it.caller);
-    make_trouble(*it.cluster, network, from_seconds(60 * minutes), seed);
+    inject_faults(*it.cluster, network, from_seconds(60 * minutes), seed);
     const bool held = std::min({leased.holds(), fenced.holds(), bank.holds()});
     std::puts(held ? "It held." : "It did not hold.");
     return held ? 0 : 1;

@@ -61,14 +61,14 @@ struct found {
 };
 
 /// A cluster, and callers of their own each, that share a load.
-class stage {
+class fixture {
  public:
-  static result<std::unique_ptr<stage>> set(const cell& what, const std::filesystem::path& folder);
+  static result<std::unique_ptr<fixture>> set(const cell& what, const std::filesystem::path& folder);
 
-  result<found> play_all(duration overload);
+  result<found> run_all(duration overload);
 
  private:
-  stage(local::local_cluster cluster, cell what) : cluster_(std::move(cluster)), what_(std::move(what)) {}
+  fixture(local::local_cluster cluster, cell what) : cluster_(std::move(cluster)), what_(std::move(what)) {}
 
   load::summary call(double load, duration length);
   load::summary call_at_once(std::size_t calls);
@@ -79,7 +79,7 @@ class stage {
   std::vector<client<bench::Busy>> clients_;
 };
 
-result<std::unique_ptr<stage>> stage::set(const cell& what, const std::filesystem::path& folder) {
+result<std::unique_ptr<fixture>> fixture::set(const cell& what, const std::filesystem::path& folder) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_goodput_server";
   const local::cluster_file plan{"goodput",
                                  {{"busy",
@@ -90,7 +90,7 @@ result<std::unique_ptr<stage>> stage::set(const cell& what, const std::filesyste
                                  {}};
   auto cluster = local::start_ready(plan, folder);
   if (!cluster) return cluster.error();
-  auto made = std::unique_ptr<stage>(new stage(std::move(*cluster), what));
+  auto made = std::unique_ptr<fixture>(new fixture(std::move(*cluster), what));
   for (unsigned i = 0; i < what.callers; ++i) {
     auto caller = local::observe(made->cluster_);
     if (!caller) return caller.error();
@@ -101,7 +101,7 @@ result<std::unique_ptr<stage>> stage::set(const cell& what, const std::filesyste
 }
 
 /// What became of the calls that were due once the load had settled.
-load::summary play(const cell& what, double load, duration length, load::steady_load::maker make) {
+load::summary run_load(const cell& what, double load, duration length, load::steady_load::maker make) {
   load::steady_load calls(load * what.capacity(), std::move(make));
   const auto begun = runtime::now();
   std::this_thread::sleep_for(settles + length);
@@ -119,13 +119,13 @@ double goodput_of(const load::summary& seen, const cell& what, duration length) 
   return static_cast<double>(seen.calls - seen.failed) / (to_seconds(length) * what.capacity());
 }
 
-load::summary stage::call(double load, duration length) {
-  return play(what_, load, length, [this](std::uint64_t nth, load::steady_load::done done) {
+load::summary fixture::call(double load, duration length) {
+  return run_load(what_, load, length, [this](std::uint64_t nth, load::steady_load::done done) {
     clients_[nth % clients_.size()].work().within(what_.patience()).then(load::tell(std::move(done)));
   });
 }
 
-load::summary stage::call_at_once(std::size_t calls) {
+load::summary fixture::call_at_once(std::size_t calls) {
   load::recorder seen;
   const auto begun = runtime::now();
   for (std::size_t i = 0; i < calls; ++i)
@@ -138,12 +138,12 @@ load::summary stage::call_at_once(std::size_t calls) {
 
 load::summary call_one_queue(const cell& what, duration length) {
   bench::one_queue queue(what.replicas, what.takes());
-  return play(what, what.load, length, [&](std::uint64_t, load::steady_load::done done) {
+  return run_load(what, what.load, length, [&](std::uint64_t, load::steady_load::done done) {
     queue.ask(what.patience(), std::move(done));
   });
 }
 
-result<found> stage::play_all(duration overload) {
+result<found> fixture::run_all(duration overload) {
   (void)call(.5, 0s);
   const auto burst = call_at_once(what_.burst());
   const auto during = call(what_.load, overload);
@@ -210,9 +210,9 @@ int main(int argc, char** argv) {
               "replicas", "callers", "load", "in time", "one queue", "p50", "p99", "failed: at once",
               "after a while");
   for (const auto& what : how.cells()) {
-    auto on = stage::set(what, folder);
+    auto on = fixture::set(what, folder);
     if (!on) return std::fprintf(stderr, "bench_goodput: %s\n", on.error().text.c_str()), 1;
-    const auto seen = (*on)->play_all(from_seconds(how.seconds));
+    const auto seen = (*on)->run_all(from_seconds(how.seconds));
     if (!seen) return std::fprintf(stderr, "bench_goodput: %s\n", seen.error().text.c_str()), 1;
     std::printf("%-10s %4gms %7gx %8u %7u %5g %7.1f%% %8.1f%% %8s %8s %14.1f%% %12.1f%%\n",
                 what.runs_on.c_str(), what.takes_ms, what.deadline, what.replicas, what.callers, what.load,

@@ -30,7 +30,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using namespace troupe;
-using bench::breed;
+using bench::agent_kind;
 using bench::fact;
 using bench::fleet;
 
@@ -87,7 +87,7 @@ class busy_cores {
   std::vector<pid_t> spinning_;
 };
 
-void note(const breed& of, const std::string& what) {
+void note(const agent_kind& of, const std::string& what) {
   std::fprintf(stderr, "%s %s: %s\n", of.name.c_str(), of.profile.c_str(), what.c_str());
 }
 
@@ -145,7 +145,7 @@ void measure_wrong(fleet& all, const plan& how, figures& found) {
   found["wrong"] = static_cast<double>(all.held_for_dead(began));
 }
 
-figures run_round(const breed& of, const plan& how, int round) {
+figures run_round(const agent_kind& of, const plan& how, int round) {
   // Serf's second port is 1,000 above the first.
   const auto base = static_cast<std::uint16_t>(10'000 + 100 * (round % 8));
   std::vector<std::uint16_t> ports;

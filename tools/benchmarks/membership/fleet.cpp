@@ -51,9 +51,9 @@ std::optional<observation> read_serf(const std::string& line) {
 
 }  // namespace
 
-breed troupe_nodes(const std::string& program, const std::string& profile) {
+agent_kind troupe_nodes(const std::string& program, const std::string& profile) {
   return {"troupe",
-          [](const breed& of, const std::string& name, std::uint16_t port, std::uint16_t seed) {
+          [](const agent_kind& of, const std::string& name, std::uint16_t port, std::uint16_t seed) {
             std::vector<std::string> all = {of.program, "--name",         name,
                                             "--listen", address(port),    "--profile",
                                             of.profile, "--pool-threads", "1"};
@@ -64,9 +64,9 @@ breed troupe_nodes(const std::string& program, const std::string& profile) {
           read_troupe, program, profile};
 }
 
-breed serf_agents(const std::string& profile) {
+agent_kind serf_agents(const std::string& profile) {
   return {"serf",
-          [](const breed& of, const std::string& name, std::uint16_t port, std::uint16_t seed) {
+          [](const agent_kind& of, const std::string& name, std::uint16_t port, std::uint16_t seed) {
             const auto control = static_cast<std::uint16_t>(port + control_port_offset);
             std::vector<std::string> all = {"serf",
                                             "agent",
@@ -93,7 +93,7 @@ fleet::~fleet() {
 }
 
 void fleet::start(std::uint16_t port) {
-  const auto words = breed_.command(breed_, name_of(agents_.size()), port, seed_);
+  const auto words = kind_.command(kind_, name_of(agents_.size()), port, seed_);
   std::vector<char*> arguments;
   for (const auto& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
@@ -135,7 +135,7 @@ void fleet::read(agent& from) const {
     from.rest.append(bytes.data(), static_cast<std::size_t>(count));
     std::size_t begins = 0;
     for (auto ends = from.rest.find('\n'); ends != std::string::npos; ends = from.rest.find('\n', begins)) {
-      const auto seen = breed_.read(from.rest.substr(begins, ends - begins));
+      const auto seen = kind_.read(from.rest.substr(begins, ends - begins));
       begins = ends + 1;
       if (!seen) continue;
       from.learned[static_cast<std::size_t>(seen->fact)][seen->of] = now;

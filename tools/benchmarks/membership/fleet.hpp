@@ -25,23 +25,23 @@ struct observation {
 };
 
 /// A kind of agent: how it is started, and what its lines mean.
-struct breed {
+struct agent_kind {
   std::string name;  // "troupe lan"
   /// `seed`: the port of the first agent; 0 for that one itself. Program and arguments.
-  std::vector<std::string> (*command)(const breed& of, const std::string& name, std::uint16_t port,
+  std::vector<std::string> (*command)(const agent_kind& of, const std::string& name, std::uint16_t port,
                                       std::uint16_t seed);
   std::optional<observation> (*read)(const std::string& line);
   std::string program;
   std::string profile;
 };
-breed troupe_nodes(const std::string& program, const std::string& profile);
-breed serf_agents(const std::string& profile);
+agent_kind troupe_nodes(const std::string& program, const std::string& profile);
+agent_kind serf_agents(const std::string& profile);
 
 std::string name_of(std::size_t agent);
 
 class fleet {
  public:
-  explicit fleet(breed of) : breed_(std::move(of)) {}
+  explicit fleet(agent_kind of) : kind_(std::move(of)) {}
   /// Kills them all.
   ~fleet();
 
@@ -74,7 +74,7 @@ class fleet {
 
   void read(agent& from) const;
 
-  breed breed_;
+  agent_kind kind_;
   std::vector<agent> agents_;
   std::uint16_t seed_ = 0;
 };

@@ -62,28 +62,28 @@ result<local::local_cluster> start(const mixture& what, const settings& how) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_mixed_server";
   std::vector<std::string> arguments;
   if (what.in_flight_max > 0)
-    arguments = {"--service", "bench.Desk:hosting.in_flight_max=" + std::to_string(what.in_flight_max)};
-  const local::cluster_file plan{"mixed", {{"desk", program, what.replicas, arguments}}, {}};
+    arguments = {"--service", "bench.Worker:hosting.in_flight_max=" + std::to_string(what.in_flight_max)};
+  const local::cluster_file plan{"mixed", {{"worker", program, what.replicas, arguments}}, {}};
   return local::start_ready(plan, how.folder);
 }
 
 /// Whom the polls go to and who declines is said by a node of its own: the caller that is measured knows
 /// nothing of it.
 void prepare(const mixture& what, const std::string& cluster, node& by) {
-  const auto desk = by.client<bench::Desk>();
-  const auto replica = [&](unsigned i) { return node_id_of(cluster, "desk-" + std::to_string(i + 1)); };
+  const auto service = by.client<bench::Worker>();
+  const auto replica = [&](unsigned i) { return node_id_of(cluster, "worker-" + std::to_string(i + 1)); };
   const auto millis = static_cast<std::uint32_t>(to_millis(poll_lasts));
   const auto poll = [&](unsigned i, unsigned times) {
     for (unsigned k = 0; k < times; ++k)
-      desk.poll(millis).on(replica(i)).within(2 * poll_lasts).as(criticality::critical).then([](const auto&) {
+      service.poll(millis).on(replica(i)).within(2 * poll_lasts).as(criticality::critical).then([](const auto&) {
       });
   };
   for (unsigned i = 0; i < what.replicas; ++i) poll(i, i < what.full ? what.in_flight_max : what.polls);
-  for (unsigned i = 0; i < what.declining; ++i) (void)desk.behave(true).on(replica(i)).wait();
+  for (unsigned i = 0; i < what.declining; ++i) (void)service.behave(true).on(replica(i)).wait();
   std::this_thread::sleep_for(500ms);
 }
 
-result<void> play(const mixture& what, const settings& how) {
+result<void> run_scenario(const mixture& what, const settings& how) {
   auto cluster = start(what, how);
   if (!cluster) return cluster.error();
   auto before = local::observe(*cluster);
@@ -91,16 +91,16 @@ result<void> play(const mixture& what, const settings& how) {
   prepare(what, cluster->name(), *before);
   auto caller = local::observe(*cluster);
   if (!caller) return caller.error();
-  if (const auto set = caller->set_policy("bench.Desk", *balancing::parse_policy_kind(how.policy)); !set)
+  if (const auto set = caller->set_policy("bench.Worker", *balancing::parse_policy_kind(how.policy)); !set)
     return set.error();
-  const auto desk = caller->client<bench::Desk>();
+  const auto service = caller->client<bench::Worker>();
   const auto every = what.awaiting > 0 ? static_cast<std::uint64_t>(1 / what.awaiting) : ~std::uint64_t{0};
   load::steady_load load(what.per_second, [&](std::uint64_t nth, load::steady_load::done done) {
     if (nth % every == every - 1) {
-      desk.poll(200).then([](const auto&) {});
+      service.poll(200).then([](const auto&) {});
       return done(code::ok, "");  // not one of those that are measured
     }
-    desk.work(what.micros).then(load::tell(std::move(done)));
+    service.work(what.micros).then(load::tell(std::move(done)));
   });
   const auto begun = runtime::now();
   std::this_thread::sleep_for(from_seconds(how.seconds));
@@ -135,7 +135,7 @@ int main(int argc, char** argv) {
               "p99");
   for (const auto& each : all_mixtures) {
     if (std::string_view(each.title).find(how.only) == std::string_view::npos) continue;
-    if (const auto played = play(each, how); !played)
-      return std::fprintf(stderr, "bench_mixed: %s: %s\n", each.title, played.error().text.c_str()), 1;
+    if (const auto finished = run_scenario(each, how); !finished)
+      return std::fprintf(stderr, "bench_mixed: %s: %s\n", each.title, finished.error().text.c_str()), 1;
   }
 }

@@ -8,7 +8,7 @@
 
 namespace {
 
-class desk_service final : public bench::DeskService {
+class worker_service final : public bench::WorkerService {
  public:
   troupe::task<> work(troupe::context& ctx, WorkParams::Reader params, WorkResults::Builder) override {
     if (declines_) co_return ctx.fail(troupe::code::failed_precondition, "declining on purpose");
@@ -39,6 +39,6 @@ class desk_service final : public bench::DeskService {
 int main(int argc, char** argv) {
   troupe::program_options own("A replica for the benchmark of mixed calls.");
   return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [](troupe::node& node) {
-    node.host<desk_service>({.runs_on = troupe::placement::thread});
+    node.host<worker_service>({.runs_on = troupe::placement::thread});
   });
 }

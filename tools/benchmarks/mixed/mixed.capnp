@@ -5,7 +5,7 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("bench");
 
-interface Desk $Troupe.service("bench.Desk") $Troupe.timeout("1s") {
+interface Worker $Troupe.service("bench.Worker") $Troupe.timeout("1s") {
   work @0 (micros :UInt32) -> ();
   # Keeps the service to itself for so long.
 

@@ -12,7 +12,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/node/node.hpp>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 enum class scenario : std::uint8_t {
   healthy,          // nothing: what the others are compared with
@@ -35,25 +35,25 @@ std::string_view affected_by(scenario value);
 inline constexpr unsigned replicas = 5;
 
 /// The replicas on this machine, and what is done to them.
-class stage {
+class fixture {
  public:
   /// Starts them and waits until they serve; all of it is below `folder`, and ends with this object or with
   /// the calling thread.
-  static result<stage> set(const std::filesystem::path& folder);
+  static result<fixture> set(const std::filesystem::path& folder);
 
   const local::local_cluster& cluster() const { return cluster_; }
   /// Where the servers' execution logs are.
   const std::filesystem::path& executions() const { return executions_; }
 
   /// Lets it happen, and returns after `length`, or later if it takes longer.
-  result<void> play(scenario what, duration length);
+  result<void> run_scenario(scenario what, duration length);
   /// All as it was before.
   result<void> restore();
   /// Ends all replicas. Nothing else may be asked afterwards but `executions`.
   result<void> end();
 
  private:
-  stage(local::local_cluster cluster, node control, std::filesystem::path executions)
+  fixture(local::local_cluster cluster, node control, std::filesystem::path executions)
       : cluster_(std::move(cluster)), control_(std::move(control)), executions_(std::move(executions)) {}
 
   result<void> behave(double slowness, bool failing);
@@ -64,4 +64,4 @@ class stage {
   std::filesystem::path executions_;
 };
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

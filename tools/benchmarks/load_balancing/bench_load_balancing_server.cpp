@@ -1,6 +1,6 @@
 // A replica for the benchmark of choices:
 //
-//   bench_choice_server --executions FOLDER [--cold-factor 10 --cold-for 3s] [node options]
+//   bench_load_balancing_server --executions FOLDER [--cold-factor 10 --cold-for 3s] [node options]
 //
 // Its work is waiting, not computing: a few processors serve many replicas, and how long an answer takes is
 // the scenario's doing. Requests do not wait for one another; what makes a replica slow makes all of them so.
@@ -11,7 +11,7 @@
 #include "runtime/clock.hpp"
 #include <troupe/troupe.hpp>
 
-#include "choice.troupe.hpp"
+#include "load_balancing.troupe.hpp"
 #include "execution_log.hpp"
 
 namespace {
@@ -75,7 +75,7 @@ class work_service final : public bench::WorkService {
     return troupe::from_seconds(micros * 1e-6 * slowness_ * cold);
   }
 
-  troupe::choice::execution_log executed_;
+  troupe::load_balancing::execution_log executed_;
   double cold_factor_;
   troupe::time_point cold_until_;
   double slowness_ = 1;

@@ -12,9 +12,9 @@
 #include <troupe/base/time.hpp>
 #include <troupe/node/node.hpp>
 
-#include "choice.troupe.hpp"
+#include "load_balancing.troupe.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 class stream_watch {
  public:
@@ -41,4 +41,4 @@ class stream_watch {
   std::vector<std::thread> readers_;
 };
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace fs = std::filesystem;
 
@@ -75,4 +75,4 @@ result<executions> read_executions(const fs::path& folder) {
   return found;
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

@@ -7,7 +7,7 @@
 #include "runtime/clock.hpp"
 #include <troupe/admin.troupe.hpp>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace {
 
@@ -107,4 +107,4 @@ result<caller::measurement> caller::finish() {
   return found;
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

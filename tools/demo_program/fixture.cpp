@@ -1,4 +1,4 @@
-#include "stage.hpp"
+#include "fixture.hpp"
 
 #include <array>
 #include <cstdlib>
@@ -37,7 +37,7 @@ std::filesystem::path temporary_folder() {
 
 }  // namespace
 
-result<std::unique_ptr<stage>> stage::set(const settings& how) {
+result<std::unique_ptr<fixture>> fixture::set(const settings& how) {
   auto file = local::read_cluster_file(how.cluster_file);
   if (!file) return file.error();
   const auto folder = temporary_folder();
@@ -56,17 +56,17 @@ result<std::unique_ptr<stage>> stage::set(const settings& how) {
   if (const auto ready = local::wait_until_ready(*cluster, {}, ready_within); !ready) return ready.error();
   auto observer = local::observe(*cluster, "127.0.0.1:0");
   if (!observer) return observer.error();
-  std::unique_ptr<stage> made(new stage(std::move(*cluster), std::move(*observer), folder));
+  std::unique_ptr<fixture> made(new fixture(std::move(*cluster), std::move(*observer), folder));
   made->begin(how);
   return made;
 }
 
-stage::stage(local::local_cluster cluster, node observer, std::filesystem::path folder)
+fixture::fixture(local::local_cluster cluster, node observer, std::filesystem::path folder)
     : folder_(std::move(folder)), observer_(std::move(observer)) {
   cluster_.emplace(std::move(cluster));
 }
 
-stage::~stage() {
+fixture::~fixture() {
   ticks_.reset();
   queries_.reset();
   clicks_.reset();
@@ -76,7 +76,7 @@ stage::~stage() {
   std::filesystem::remove_all(folder_, ignored);
 }
 
-void stage::begin(const settings& how) {
+void fixture::begin(const settings& how) {
   ticks_ = std::make_unique<tick_reader>(observer_);
   const auto front = observer_.client<search::Front>();
   queries_ = std::make_unique<load::steady_load>(
@@ -99,27 +99,27 @@ void stage::begin(const settings& how) {
       });
 }
 
-std::optional<node_id> stage::id_of(const std::string& node) const {
+std::optional<node_id> fixture::id_of(const std::string& node) const {
   for (const auto& member : observer_.members())
     if (member.name == node) return member.self.node;
   return std::nullopt;
 }
 
-std::vector<node_id> stage::fronts() const {
+std::vector<node_id> fixture::fronts() const {
   std::vector<node_id> found;
   for (const auto& member : observer_.members())
     if (member.name.starts_with("front-")) found.push_back(member.self.node);
   return found;
 }
 
-std::vector<std::string> stage::members() const {
+std::vector<std::string> fixture::members() const {
   std::vector<std::string> names;
   for (const auto& member : observer_.members())
     if (member.state == membership::state::alive) names.push_back(member.name);
   return names;
 }
 
-std::string stage::member_state(const std::string& node) const {
+std::string fixture::member_state(const std::string& node) const {
   const auto told = observer_.client<admin::Admin>().members().on(fronts().front()).within(ask_within).wait();
   if (!told) return "unknown";
   for (const auto member : told->getMembers())
@@ -127,7 +127,7 @@ std::string stage::member_state(const std::string& node) const {
   return "unknown";
 }
 
-replica_view stage::seen_by_fronts(const std::string& service, const std::string& node) const {
+replica_view fixture::seen_by_fronts(const std::string& service, const std::string& node) const {
   replica_view view;
   for (const auto front : fronts()) {
     const auto told = observer_.client<admin::Admin>()
@@ -146,7 +146,7 @@ replica_view stage::seen_by_fronts(const std::string& service, const std::string
   return view;
 }
 
-std::uint64_t stage::sent_to(const std::string& node) const {
+std::uint64_t fixture::sent_to(const std::string& node) const {
   std::uint64_t sum = 0;
   for (const auto front : fronts()) {
     const auto told = observer_.client<admin::Admin>().links().on(front).within(ask_within).wait();
@@ -158,7 +158,7 @@ std::uint64_t stage::sent_to(const std::string& node) const {
   return sum;
 }
 
-std::map<std::string, std::uint64_t> stage::requests() const {
+std::map<std::string, std::uint64_t> fixture::requests() const {
   std::map<std::string, std::uint64_t> taken;
   std::vector<std::pair<std::string, node_id>> shards;
   for (const auto& member : observer_.members())
@@ -174,7 +174,7 @@ std::map<std::string, std::uint64_t> stage::requests() const {
   return taken;
 }
 
-result<void> stage::slow(const std::string& node, const std::string& service, duration delay) const {
+result<void> fixture::slow(const std::string& node, const std::string& service, duration delay) const {
   const auto id = id_of(node);
   if (!id) return error{code::not_found, node + " is no member"};
   const auto micros =
@@ -184,7 +184,7 @@ result<void> stage::slow(const std::string& node, const std::string& service, du
   return {};
 }
 
-result<std::uint64_t> stage::executed_twice() {
+result<std::uint64_t> fixture::executed_twice() {
   queries_->stop_sending();
   clicks_->stop_sending();
   (void)queries_->drained(std::chrono::seconds(5));

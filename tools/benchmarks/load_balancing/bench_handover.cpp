@@ -32,9 +32,9 @@ struct settings {
 };
 
 /// The streams are read for a while before one replica gets the signal, and after it.
-result<choice::stream_watch::outcome> run_round(const settings& how, int signal_number,
+result<load_balancing::stream_watch::outcome> run_round(const settings& how, int signal_number,
                                                 const std::filesystem::path& folder) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_choice_server";
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   const auto executed_in = folder / "executions";
   std::filesystem::create_directories(executed_in);
   const local::cluster_file plan{
@@ -43,7 +43,7 @@ result<choice::stream_watch::outcome> run_round(const settings& how, int signal_
   if (!cluster) return cluster.error();
   auto reader = local::observe(*cluster);
   if (!reader) return reader.error();
-  choice::stream_watch streams(*reader, how.streams, how.items);
+  load_balancing::stream_watch streams(*reader, how.streams, how.items);
   std::this_thread::sleep_for(2s);
   if (signal_number != 0)
     if (const auto hit = cluster->kill("worker-2", signal_number); !hit) return hit.error();
@@ -70,13 +70,13 @@ int main(int argc, char** argv) {
   std::puts("Transport: Unix sockets");
   std::printf("%u streams of %u items/s, 3 replicas, %u rounds\n\n", how.streams, how.items, how.rounds);
   std::printf("%-9s %9s %13s %7s %13s %13s\n", "", "items", "out of place", "broken", "longest gap", "worst");
-  struct trouble {
+  struct fault {
     const char* name;
     int signal_number;
   };
-  for (const auto& [name, number] : std::array<trouble, 4>{
+  for (const auto& [name, number] : std::array<fault, 4>{
            {{"none", 0}, {"SIGKILL", SIGKILL}, {"SIGSTOP", SIGSTOP}, {"SIGTERM", SIGTERM}}}) {
-    choice::stream_watch::outcome all;
+    load_balancing::stream_watch::outcome all;
     std::vector<duration> gaps;
     for (unsigned round = 0; round < how.rounds; ++round) {
       const auto seen = run_round(how, number, folder);

@@ -13,7 +13,7 @@
 
 #include <troupe/base/result.hpp>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 /// Which calls belong together: those of one policy, scenario, round, kind, and part of it.
 using slice_id = std::uint32_t;
@@ -62,4 +62,4 @@ struct executions {
 /// Everything that the processes have written to `folder`. Errors: unavailable, data_loss, naming the file.
 result<executions> read_executions(const std::filesystem::path& folder);
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

@@ -1,4 +1,4 @@
-#include "own_loopback.hpp"
+#include "network_namespace.hpp"
 
 #include <cerrno>
 #include <cstdlib>
@@ -10,7 +10,7 @@
 
 #include "net/socket.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace {
 
@@ -34,24 +34,24 @@ std::string filter(const char* what, std::uint16_t port) {
 
 }  // namespace
 
-result<own_loopback> own_loopback::enter() {
+result<network_namespace> network_namespace::enter() {
   const net::owned_fd before(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
   if (::unshare(CLONE_NEWNET) != 0)
     return error{code::failed_precondition, std::string("a network of one's own: ") + std::strerror(errno)};
-  const own_loopback it;
+  const network_namespace it;
   constexpr std::uint16_t any = 9;  // discard
   auto works = run("ip link set lo up && tc qdisc add dev lo clsact");
   if (works) works = it.cut(any);
-  if (works) works = it.mend(any);
+  if (works) works = it.restore(any);
   if (works) return it;
   if (::setns(before.get(), CLONE_NEWNET) != 0) std::abort();  // nothing could be called from here
   return works.error();
 }
 
-result<void> own_loopback::cut(std::uint16_t port) const {
+result<void> network_namespace::cut(std::uint16_t port) const {
   return run(filter("add", port) + " bpf da bytecode " + program_against(port));
 }
 
-result<void> own_loopback::mend(std::uint16_t port) const { return run(filter("del", port)); }
+result<void> network_namespace::restore(std::uint16_t port) const { return run(filter("del", port)); }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

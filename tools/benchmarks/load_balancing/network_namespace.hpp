@@ -9,20 +9,20 @@
 
 #include <troupe/base/result.hpp>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
-class own_loopback {
+class network_namespace {
  public:
   /// Moves this process there. REQUIRES: it has one thread yet. Errors: failed_precondition without root,
   /// `ip`, `tc`, or where the kernel lacks something; then everything is as it was.
-  static result<own_loopback> enter();
+  static result<network_namespace> enter();
 
   /// Whatever comes from or goes to the port is lost from now on; connections stay open, and hear nothing.
   result<void> cut(std::uint16_t port) const;
-  result<void> mend(std::uint16_t port) const;
+  result<void> restore(std::uint16_t port) const;
 
  private:
-  own_loopback() = default;
+  network_namespace() = default;
 };
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

@@ -3,7 +3,7 @@
 // everything), one with unsafe ones (for which the choice is all there is). Policies take turns within each
 // scenario.
 //
-//   tools/bench_choice --rounds 3 --scenarios slow,sinkhole
+//   tools/bench_load_balancing --rounds 3 --scenarios slow,sinkhole
 //
 // The servers write down what they execute: an unsafe call that was executed twice fails the benchmark.
 #include <algorithm>
@@ -18,12 +18,12 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "findings.hpp"
+#include "results.hpp"
 
 namespace {
 
 using namespace troupe;
-using namespace troupe::choice;
+using namespace troupe::load_balancing;
 
 constexpr duration settle_time = std::chrono::seconds(1);
 // Measured before it happens, so that what is under way at that moment counts.
@@ -46,7 +46,7 @@ struct policy {
 };
 
 /// Two callers at once, while it happens.
-result<void> observe(stage& on, scenario what, const policy& by, const settings& how, unsigned round,
+result<void> observe(fixture& on, scenario what, const policy& by, const settings& how, unsigned round,
                      std::vector<observation>& seen) {
   auto load = how.load;
   load.seed += round;
@@ -63,7 +63,7 @@ result<void> observe(stage& on, scenario what, const policy& by, const settings&
   for (auto& each : callers)
     if (auto started = each->start_measuring(); !started) return started;
   std::this_thread::sleep_for(lead_time);
-  auto played = on.play(what, from_seconds(how.seconds));
+  auto finished = on.run_scenario(what, from_seconds(how.seconds));
   for (auto& each : callers) each->stop_calling();
   for (std::size_t i = 0; i < callers.size(); ++i) {
     auto measured = callers[i]->finish();
@@ -72,13 +72,13 @@ result<void> observe(stage& on, scenario what, const policy& by, const settings&
   }
   callers.clear();
   seen.insert(seen.end(), now.begin(), now.end());
-  if (!played) return played;
+  if (!finished) return finished;
   return on.restore();
 }
 
-result<findings> run(const settings& how, const std::vector<scenario>& scenarios,
+result<results> run(const settings& how, const std::vector<scenario>& scenarios,
                      const std::vector<policy>& policies, const std::filesystem::path& folder) {
-  auto on = stage::set(folder);
+  auto on = fixture::set(folder);
   if (!on) return on.error();
   const bool shown = ::isatty(STDERR_FILENO) == 1;
   const auto all = how.rounds * scenarios.size() * policies.size();
@@ -123,7 +123,7 @@ std::vector<policy> policies_named(const std::vector<std::string>& names) {
     if (kind)
       found.push_back({name, *kind});
     else
-      std::fprintf(stderr, "bench_choice: left out: %s\n", kind.error().text.c_str());
+      std::fprintf(stderr, "bench_load_balancing: left out: %s\n", kind.error().text.c_str());
   }
   return found;
 }
@@ -156,8 +156,8 @@ void declare_options(CLI::App& parser, settings& how) {
   parser.footer(
       "All of it takes about 6 minutes a round.\n"
       "Exit code: 1 where an unsafe call was executed twice, or where it could not be run.\n\n"
-      "  bench_choice --scenarios slow,sinkhole --policies dynamic_score,round_robin\n"
-      "  bench_choice --rounds 5 -o json > choice.json");
+      "  bench_load_balancing --scenarios slow,sinkhole --policies dynamic_score,round_robin\n"
+      "  bench_load_balancing --rounds 5 -o json > results.json");
 }
 
 }  // namespace
@@ -169,15 +169,15 @@ int main(int argc, char** argv) {
   CLI11_PARSE(parser, argc, argv);
   how.load.work = from_seconds(how.work_ms / 1000);
   const auto policies = policies_named(how.policies);
-  if (policies.empty()) return std::fputs("bench_choice: no policy is left to measure\n", stderr), 2;
+  if (policies.empty()) return std::fputs("bench_load_balancing: no policy is left to measure\n", stderr), 2;
   signal(SIGPIPE, SIG_IGN);
   auto pattern = (std::filesystem::temp_directory_path() / "troupe-bench-choice-XXXXXX").string();
   if (::mkdtemp(pattern.data()) == nullptr)
-    return std::fputs("bench_choice: no temporary folder can be made: is /tmp writable?\n", stderr), 1;
+    return std::fputs("bench_load_balancing: no temporary folder can be made: is /tmp writable?\n", stderr), 1;
   const auto found = run(how, scenarios_named(how.scenarios), policies, pattern);
   std::error_code ignored;
   std::filesystem::remove_all(pattern, ignored);
-  if (!found) return std::fprintf(stderr, "bench_choice: %s\n", found.error().text.c_str()), 1;
+  if (!found) return std::fprintf(stderr, "bench_load_balancing: %s\n", found.error().text.c_str()), 1;
   if (how.output == "json") {
     std::fputs(as_json(*found, how.load, how.seconds, how.rounds).c_str(), stdout);
   } else {

@@ -35,9 +35,9 @@ struct own_folder {
   }
 };
 
-struct stage {
+struct fixture {
   /// The groups' programs lie beside this one.
-  stage(std::vector<local::node_group> groups, kept_in store) {
+  fixture(std::vector<local::node_group> groups, kept_in store) {
     if (store == kept_in::postgres) postgres.emplace();
     for (auto& each : groups) {
       each.program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / each.program;

@@ -25,17 +25,17 @@
 #include <troupe/base/random.hpp>
 
 #include "caller.hpp"
-#include "own_loopback.hpp"
+#include "network_namespace.hpp"
 #include "stream_watch.hpp"
 #include "upload_watch.hpp"
 
 namespace {
 
 using namespace troupe;
-using namespace troupe::choice;
+using namespace troupe::load_balancing;
 
 constexpr unsigned replicas = 5;
-constexpr std::size_t troubled_max = 3;
+constexpr std::size_t active_faults_max = 3;
 constexpr duration comes_back_within = 2s;  // a program that starts, or one that others have held for dead
 
 enum class fault : std::uint8_t { killed, frozen, slow, restarted, cut_off };
@@ -48,7 +48,7 @@ struct settings {
   unsigned streams = 50;
   std::uint32_t items = 100;  // of each, a second
   unsigned uploads = 8;
-  const own_loopback* network = nullptr;  // none: nobody is cut off
+  const network_namespace* network = nullptr;  // none: nobody is cut off
 };
 
 /// The replicas, and who of them is in trouble until when.
@@ -60,27 +60,27 @@ class chaos {
   /// One fault more, or one that ends; then a while of nothing.
   result<void> step() {
     const auto now = runtime::now();
-    std::erase_if(troubles_, [now](const trouble& each) { return each.comes_back && each.until <= now; });
-    for (trouble& each : troubles_) {
+    std::erase_if(active_faults_, [now](const active_fault& each) { return each.comes_back && each.until <= now; });
+    for (active_fault& each : active_faults_) {
       if (each.until > now) continue;
       each.comes_back = true;
       each.until = now + comes_back_within;
       return end(each);
     }
-    if (troubles_.size() < troubled_max && random_.below(3) > 0) return begin(now);
+    if (active_faults_.size() < active_faults_max && random_.below(3) > 0) return begin(now);
     std::this_thread::sleep_for(100ms);
     return {};
   }
   result<void> end_all() {
-    for (; !troubles_.empty(); troubles_.pop_back())
-      if (!troubles_.back().comes_back)
-        if (auto ended = end(troubles_.back()); !ended) return ended;
+    for (; !active_faults_.empty(); active_faults_.pop_back())
+      if (!active_faults_.back().comes_back)
+        if (auto ended = end(active_faults_.back()); !ended) return ended;
     return {};
   }
   const std::array<unsigned, names.size()>& counted() const { return counted_; }
 
  private:
-  struct trouble {
+  struct active_fault {
     std::string who;
     fault what;
     time_point until;
@@ -89,32 +89,32 @@ class chaos {
 
   result<void> begin(time_point now) {
     const auto who = "worker-" + std::to_string(1 + random_.below(replicas));
-    const auto same = [&](const trouble& each) { return each.who == who; };
-    if (std::any_of(troubles_.begin(), troubles_.end(), same)) return {};
+    const auto same = [&](const active_fault& each) { return each.who == who; };
+    if (std::any_of(active_faults_.begin(), active_faults_.end(), same)) return {};
     const auto what = static_cast<fault>(random_.below(names.size() - (network_ == nullptr)));
     ++counted_[static_cast<std::size_t>(what)];
     const auto until = now + from_seconds(random_.between(.2, 4));
     switch (what) {
       case fault::killed:
-        troubles_.push_back({who, what, until});
+        active_faults_.push_back({who, what, until});
         return cluster_.kill(who, SIGKILL);
       case fault::frozen:
-        troubles_.push_back({who, what, until});
+        active_faults_.push_back({who, what, until});
         return cluster_.pause(who);
       case fault::slow:
-        troubles_.push_back({who, what, until});
+        active_faults_.push_back({who, what, until});
         return behave(who, 20);
       case fault::restarted:
-        troubles_.push_back({who, what, now + comes_back_within, true});
+        active_faults_.push_back({who, what, now + comes_back_within, true});
         return start_again(who);
       case fault::cut_off:
-        troubles_.push_back({who, what, until});
+        active_faults_.push_back({who, what, until});
         return network_->cut(port_of(who));
     }
     return {};
   }
 
-  result<void> end(const trouble& what) {
+  result<void> end(const active_fault& what) {
     switch (what.what) {
       case fault::killed:
         return start_again(what.who);
@@ -123,7 +123,7 @@ class chaos {
       case fault::slow:
         return behave(what.who, 1);
       case fault::cut_off:
-        return network_->mend(port_of(what.who));
+        return network_->restore(port_of(what.who));
       case fault::restarted:
         break;
     }
@@ -150,9 +150,9 @@ class chaos {
 
   local::local_cluster& cluster_;
   node& control_;
-  const own_loopback* network_;
+  const network_namespace* network_;
   random_source random_;
-  std::vector<trouble> troubles_;
+  std::vector<active_fault> active_faults_;
   std::array<unsigned, names.size()> counted_{};
 };
 
@@ -174,7 +174,7 @@ void print(const upload_watch::outcome& sent) {
 result<bool> run(const settings& how, const std::filesystem::path& folder) {
   const auto executed_in = folder / "executions";
   std::filesystem::create_directories(executed_in);
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_choice_server";
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   // Who is cut off is so by his port: everything has to go there.
   const std::vector<std::string> arguments = {"--executions", executed_in.string(), "--links.nearby",
                                               "false"};
@@ -259,7 +259,7 @@ int main(int argc, char** argv) {
       "stream an item is missing.");
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
-  const auto network = own_loopback::enter();
+  const auto network = network_namespace::enter();
   if (network)
     how.network = &*network;
   else

@@ -11,9 +11,9 @@
 
 #include <troupe/node/node.hpp>
 
-#include "choice.troupe.hpp"
+#include "load_balancing.troupe.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 class upload_watch {
  public:
@@ -39,4 +39,4 @@ class upload_watch {
   std::vector<std::thread> senders_;
 };
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace {
 
@@ -42,4 +42,4 @@ const upload_watch::outcome& upload_watch::finish() {
   return seen_;
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

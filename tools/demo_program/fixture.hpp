@@ -32,13 +32,13 @@ struct replica_view {
   std::string state;    // "healthy", or why not
 };
 
-class stage {
+class fixture {
  public:
   /// Starts the cluster in a temporary folder and the load on it. Errors: as a sentence.
-  static result<std::unique_ptr<stage>> set(const settings& how);
-  ~stage();
-  stage(const stage&) = delete;
-  stage& operator=(const stage&) = delete;
+  static result<std::unique_ptr<fixture>> set(const settings& how);
+  ~fixture();
+  fixture(const fixture&) = delete;
+  fixture& operator=(const fixture&) = delete;
 
   local::local_cluster& cluster() { return *cluster_; }
   const load::recorder& queries() const { return queries_->records(); }
@@ -65,7 +65,7 @@ class stage {
   std::string page() const { return "http://" + to_string(*observer_.gateway_address()); }
 
  private:
-  stage(local::local_cluster cluster, node observer, std::filesystem::path folder);
+  fixture(local::local_cluster cluster, node observer, std::filesystem::path folder);
   std::optional<node_id> id_of(const std::string& node) const;
   std::vector<node_id> fronts() const;
 

@@ -1,4 +1,4 @@
-#include "findings.hpp"
+#include "results.hpp"
 
 #include <algorithm>
 #include <array>
@@ -8,7 +8,7 @@
 
 #include "../../lib/median.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace {
 
@@ -62,11 +62,11 @@ std::string half_line(const row& of) {
 
 }  // namespace
 
-findings sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
+results sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
                 const executions& executed) {
-  findings found;
+  results found;
   found.policies = policies;
-  std::map<findings::key, std::vector<row>> rounds;
+  std::map<results::key, std::vector<row>> rounds;
   for (const auto& each : seen) {
     const auto policy = std::find(policies.begin(), policies.end(), each.policy) - policies.begin();
     rounds[{each.what, static_cast<std::size_t>(policy), each.calls}].push_back(row_of(each, executed));
@@ -80,7 +80,7 @@ findings sum_up(const std::vector<std::string>& policies, const std::vector<obse
   return found;
 }
 
-std::string as_table(const findings& what) {
+std::string as_table(const results& what) {
   constexpr auto columns = "  calls failed    p50     p99   p99.9  share  att.";
   std::string text;
   std::optional<scenario> last;
@@ -110,7 +110,7 @@ std::string as_table(const findings& what) {
   return text;
 }
 
-std::string as_json(const findings& what, const load_plan& load, double seconds, unsigned rounds) {
+std::string as_json(const results& what, const load_plan& load, double seconds, unsigned rounds) {
   json rows = json::array();
   for (const auto& [key, of] : what.rows)
     rows.push_back({{"scenario", to_string(key.what)},
@@ -137,4 +137,4 @@ std::string as_json(const findings& what, const load_plan& load, double seconds,
   return all.dump(2) + "\n";
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

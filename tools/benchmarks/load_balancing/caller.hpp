@@ -18,10 +18,10 @@
 #include <troupe/base/time.hpp>
 #include <troupe/node/node.hpp>
 
-#include "choice.troupe.hpp"
+#include "load_balancing.troupe.hpp"
 #include "execution_log.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 /// What the router may do for a call.
 enum class kind : std::uint8_t {
@@ -84,4 +84,4 @@ class caller {
   std::unique_ptr<load::steady_load> load_;
 };
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

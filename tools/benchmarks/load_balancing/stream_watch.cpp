@@ -5,7 +5,7 @@
 
 #include "runtime/clock.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 stream_watch::stream_watch(const node& from, unsigned streams, std::uint32_t per_second) {
   for (unsigned i = 0; i < streams; ++i)
@@ -41,4 +41,4 @@ const stream_watch::outcome& stream_watch::finish() {
   return seen_;
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

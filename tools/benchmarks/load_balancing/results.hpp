@@ -13,7 +13,7 @@
 #include "execution_log.hpp"
 #include "scenario.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 /// One slice.
 struct observation {
@@ -35,7 +35,7 @@ struct row {
   std::string first_failure;
 };
 
-struct findings {
+struct results {
   struct key {
     scenario what;
     std::size_t policy;  // index into `policies`
@@ -49,10 +49,10 @@ struct findings {
   std::uint64_t executed_again = 0;
 };
 
-findings sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
+results sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
                 const executions& executed);
 
-std::string as_table(const findings& what);
-std::string as_json(const findings& what, const load_plan& load, double seconds, unsigned rounds);
+std::string as_table(const results& what);
+std::string as_json(const results& what, const load_plan& load, double seconds, unsigned rounds);
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing

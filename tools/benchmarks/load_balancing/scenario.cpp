@@ -6,9 +6,9 @@
 #include "runtime/clock.hpp"
 #include <troupe/base/ids.hpp>
 
-#include "choice.troupe.hpp"
+#include "load_balancing.troupe.hpp"
 
-namespace troupe::choice {
+namespace troupe::load_balancing {
 
 namespace {
 
@@ -23,7 +23,7 @@ void rest_until(time_point when) {
 }
 
 local::cluster_file plan(const std::filesystem::path& executions) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_choice_server";
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   const std::vector<std::string> arguments = {"--executions", executions.string()};
   auto cold = arguments;
   cold.insert(cold.end(), {"--cold-factor", "10", "--cold-for", "3s"});
@@ -83,7 +83,7 @@ std::string_view affected_by(scenario value) {
   return "";
 }
 
-result<stage> stage::set(const std::filesystem::path& folder) {
+result<fixture> fixture::set(const std::filesystem::path& folder) {
   const auto executions = folder / "executions";
   std::error_code failure;
   std::filesystem::create_directories(executions, failure);
@@ -93,10 +93,10 @@ result<stage> stage::set(const std::filesystem::path& folder) {
   if (!cluster) return cluster.error();
   auto control = local::observe(*cluster);
   if (!control) return control.error();
-  return stage(std::move(*cluster), std::move(*control), executions);
+  return fixture(std::move(*cluster), std::move(*control), executions);
 }
 
-result<void> stage::behave(double slowness, bool failing) {
+result<void> fixture::behave(double slowness, bool failing) {
   const auto who = node_id_of(cluster_.name(), victim);
   const auto done =
       control_.client<bench::Work>().behave(slowness, failing).on(who).within(ask_within).wait();
@@ -104,7 +104,7 @@ result<void> stage::behave(double slowness, bool failing) {
   return {};
 }
 
-result<void> stage::restart_each() {
+result<void> fixture::restart_each() {
   for (unsigned number = 1; number <= replicas; ++number) {
     const auto name = "worker-" + std::to_string(number);
     if (const auto done = cluster_.restart(name); !done) return done.error();
@@ -113,7 +113,7 @@ result<void> stage::restart_each() {
   return {};
 }
 
-result<void> stage::play(scenario what, duration length) {
+result<void> fixture::run_scenario(scenario what, duration length) {
   const auto end = runtime::now() + length;
   result<void> done;
   switch (what) {
@@ -141,18 +141,18 @@ result<void> stage::play(scenario what, duration length) {
   return done;
 }
 
-result<void> stage::restore() {
+result<void> fixture::restore() {
   if (cluster_.find(newcomer))
     if (const auto removed = cluster_.remove(newcomer); !removed) return removed.error();
   if (auto ready = local::wait_until_ready(cluster_, {}, ready_within); !ready) return ready;
   return behave(1, false);
 }
 
-result<void> stage::end() {
+result<void> fixture::end() {
   (void)control_.stop();
   const auto forced = cluster_.down();
   if (!forced) return forced.error();
   return {};
 }
 
-}  // namespace troupe::choice
+}  // namespace troupe::load_balancing
