@@ -36,24 +36,16 @@ const char* escape_for(colour value) {
   return "";
 }
 
-// Characters, not bytes: names may be UTF-8.
-std::size_t width_of(const std::string& text) {
-  return static_cast<std::size_t>(
-      std::count_if(text.begin(), text.end(), [](char one) { return (one & 0xc0) != 0x80; }));
-}
-
-std::string aligned(const cell& what, std::size_t width, align side, bool last) {
-  const std::string gap(width - std::min(width, width_of(what.text)), ' ');
-  auto text = what.text;
-  if (is_coloured() && what.shown_in != colour::plain)
-    text = std::string(escape_for(what.shown_in)) + text + "\x1b[0m";
-  if (side == align::right) return gap + text;
-  return last ? text : text + gap;
+std::string coloured(const cell& value) {
+  if (!is_coloured() || value.shown_in == colour::plain) return value.text;
+  return escape_for(value.shown_in) + value.text + "\x1b[0m";
 }
 
 }  // namespace
 
-std::string padded(const cell& what, std::size_t width) { return aligned(what, width, align::left, false); }
+std::string padded(const cell& what, std::size_t width) {
+  return coloured(what) + std::string(width - std::min(width, display_width(what.text)), ' ');
+}
 
 void table::add(std::vector<cell> row) {
   TROUPE_INVARIANT(row.size() == columns_.size());
@@ -62,21 +54,17 @@ void table::add(std::vector<cell> row) {
 }
 
 void table::print() const {
-  std::vector<std::size_t> widths;
-  std::vector<cell> titles;
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    titles.emplace_back(columns_[i].title, colour::faint);
-    widths.push_back(width_of(columns_[i].title));
-    for (const auto& row : rows_) widths[i] = std::max(widths[i], width_of(row[i].text));
+  std::vector<std::vector<std::string>> lines(1);
+  std::vector<align> alignments;
+  for (const auto& each : columns_) {
+    lines.front().push_back(coloured({each.title, colour::faint}));
+    alignments.push_back(each.align);
   }
-  const auto print_row = [&](const std::vector<cell>& row) {
-    std::string line;
-    for (std::size_t i = 0; i < row.size(); ++i)
-      line += (i == 0 ? "" : "  ") + aligned(row[i], widths[i], columns_[i].align, i + 1 == row.size());
-    std::puts(line.c_str());
-  };
-  print_row(titles);
-  for (const auto& row : rows_) print_row(row);
+  for (const auto& row : rows_) {
+    auto& texts = lines.emplace_back();
+    for (const auto& each : row) texts.push_back(coloured(each));
+  }
+  std::fputs(format_table(lines, alignments).c_str(), stdout);
 }
 
 std::string json_text(const nlohmann::ordered_json& value, layout how) {

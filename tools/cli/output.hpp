@@ -7,6 +7,7 @@
 
 #include "base/escape.hpp"
 
+#include "../lib/table.hpp"
 #include "command.hpp"
 
 namespace troupe::command {
@@ -22,10 +23,9 @@ struct cell {
   cell(const char* what) : text(what) {}
 };
 
-enum class align : bool { left, right };
 struct column {
   std::string title;
-  command::align align = command::align::left;
+  troupe::align align = troupe::align::left;
 };
 
 /// In its colour where there is a terminal, with blanks up to `width` characters.

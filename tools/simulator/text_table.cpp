@@ -1,8 +1,9 @@
 #include "text_table.hpp"
 
-#include <algorithm>
 #include <cmath>
 #include <cstdio>
+
+#include "../lib/table.hpp"
 
 namespace troupe::simulator {
 
@@ -20,22 +21,6 @@ std::string shown(double value) {
 
 std::string shown(const std::optional<double>& value) { return value ? shown(*value) : "-"; }
 
-std::string aligned(const rows& all) {
-  std::vector<std::size_t> widths;
-  for (const auto& row : all) {
-    widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t k = 0; k < row.size(); ++k) widths[k] = std::max(widths[k], row[k].size());
-  }
-  std::string text;
-  for (const auto& row : all) {
-    std::string line;
-    for (std::size_t k = 0; k < row.size(); ++k) {
-      const std::string space(widths[k] - row[k].size(), ' ');
-      line += k == 0 ? "  " + row[k] + space : "  " + space + row[k];
-    }
-    text += line + "\n";
-  }
-  return text;
-}
+std::string aligned(const rows& all) { return format_table(all, {align::left}, "  "); }
 
 }  // namespace troupe::simulator
