@@ -1,4 +1,12 @@
 # The schema compiler's plugin, the command, the simulator, the demo.
+
+# As in framework/, a target is one translation unit unless it says otherwise. Most of the compile time of a tool goes
+# into the headers of CLI11, nlohmann/json and toml++.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
 add_subdirectory(capnpc-troupe)
 if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
   add_subdirectory(lib/idl_check)

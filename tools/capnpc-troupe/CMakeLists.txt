@@ -9,6 +9,7 @@ troupe_add_tool(capnpc-troupe
     names.cpp
     types.cpp
   LINKS troupe_security_authorization troupe_balancing troupe_wire troupe_rpc troupe_base CapnProto::capnp)
+troupe_optimize_lightly(capnpc-troupe)
 # What troupe_add_idl calls it, here as in an outside project.
 add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
 

@@ -44,24 +44,30 @@ include(starter.cmake)
 troupe_add_tool(troupe_command
   SOURCES
     admin_json.cpp
+    call_lookup.cpp
+    canary_load.cpp
     chaos_plan.cpp
     connection.cpp
-    subprocess.cpp
     keyring_command.cpp
     load_run.cpp
     main.cpp
-    usage_error.cpp
     node_keys.cpp
     output.cpp
     parameters.cpp
     processes.cpp
-    call_lookup.cpp
-    canary_load.cpp
+    subprocess.cpp
+    usage_error.cpp
     ${command_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
     "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp"
-  LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic troupe_static_gateway troupe_static_sqlite troupe_static_postgres CLI11::CLI11
-    nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
-set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe)
+  LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic
+    troupe_static_gateway troupe_static_sqlite troupe_static_postgres
+    CLI11::CLI11 nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
+# Two translation units, so that two cores can share the work.
+get_target_property(sources troupe_command SOURCES)
+list(LENGTH sources source_count)
+math(EXPR half "(${source_count} + 1) / 2")
+set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe UNITY_BUILD_BATCH_SIZE ${half})
+troupe_optimize_lightly(troupe_command)
 target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

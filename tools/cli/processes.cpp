@@ -37,7 +37,7 @@ std::vector<std::string> clusters_here() {
   return names;
 }
 
-json to_json(const local::node_status& node) {
+json node_status_json(const local::node_status& node) {
   return json::object({{"name", node.name},
                        {"group", node.group},
                        {"state", std::string(to_string(node.state))},
@@ -193,7 +193,7 @@ void print_nodes(const common_options& common, const local::local_cluster& of) {
   const auto http = http_address_of(of);
   if (common.format == format::json) {
     json all = json::array();
-    for (const auto& node : nodes) all.push_back(to_json(node));
+    for (const auto& node : nodes) all.push_back(node_status_json(node));
     auto told = json::object({{"cluster", of.name()}, {"nodes", std::move(all)}});
     if (!http.empty()) told["http"] = "http://" + http;
     return print_json(told);

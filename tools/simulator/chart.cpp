@@ -11,8 +11,8 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr double width = 860, height = 480;
-constexpr double margin_left = 70, right = 200, top = 40, bottom = 50;
+constexpr double chart_width = 860, chart_height = 480;
+constexpr double margin_left = 70, margin_right = 200, margin_top = 40, margin_bottom = 50;
 constexpr std::array colours{"#1f77b4", "#d62728", "#2ca02c", "#9467bd", "#ff7f0e",
                              "#17becf", "#8c564b", "#e377c2", "#7f7f7f", "#bcbd22"};
 
@@ -99,31 +99,31 @@ std::string number(double value) {
 
 void draw_axes(std::ostream& out, const chart& what, const axis& x, const axis& y) {
   for (const double value : y.ticks()) {
-    line(out, margin_left, y.at(value), width - right, y.at(value), "#e5e5e5");
+    line(out, margin_left, y.at(value), chart_width - margin_right, y.at(value), "#e5e5e5");
     text(out, margin_left - 6, y.at(value) + 4, number(value), "end");
   }
   for (const double value : x.ticks()) {
-    line(out, x.at(value), height - bottom, x.at(value), height - bottom + 5, "#333");
-    text(out, x.at(value), height - bottom + 18, number(value), "middle");
+    line(out, x.at(value), chart_height - margin_bottom, x.at(value), chart_height - margin_bottom + 5, "#333");
+    text(out, x.at(value), chart_height - margin_bottom + 18, number(value), "middle");
   }
-  line(out, margin_left, height - bottom, width - right, height - bottom, "#333");
-  line(out, margin_left, top, margin_left, height - bottom, "#333");
-  text(out, (margin_left + width - right) / 2, height - 10, what.x_label, "middle");
-  text(out, 8, top - 10, what.y_label, "start");
-  text(out, (margin_left + width - right) / 2, 18, what.title, "middle");
+  line(out, margin_left, chart_height - margin_bottom, chart_width - margin_right, chart_height - margin_bottom, "#333");
+  line(out, margin_left, margin_top, margin_left, chart_height - margin_bottom, "#333");
+  text(out, (margin_left + chart_width - margin_right) / 2, chart_height - 10, what.x_label, "middle");
+  text(out, 8, margin_top - 10, what.y_label, "start");
+  text(out, (margin_left + chart_width - margin_right) / 2, 18, what.title, "middle");
 }
 
 }  // namespace
 
 std::string draw(const chart& what) {
-  axis x{.from = margin_left, .to = width - right};
-  axis y{.from = height - bottom, .to = top, .how = what.y};
+  axis x{.from = margin_left, .to = chart_width - margin_right};
+  axis y{.from = chart_height - margin_bottom, .to = margin_top, .how = what.y};
   for (const auto& each : what.curves)
     for (const auto& [at, value] : each.points) x.include(at), y.include(value);
   x.settle();
   y.settle();
   std::ostringstream out;
-  out << "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 " << width << ' ' << height
+  out << "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 " << chart_width << ' ' << chart_height
       << "' font-family='sans-serif' font-size='12'>\n<rect width='100%' height='100%' fill='white'/>\n";
   draw_axes(out, what, x, y);
   for (std::size_t k = 0; k < what.curves.size(); ++k) {
@@ -134,9 +134,9 @@ std::string draw(const chart& what) {
         << "' points='";
     for (const auto& [at, value] : each.points) out << x.at(at) << ',' << y.at(value) << ' ';
     out << "'/>\n";
-    const double row = top + 8 + static_cast<double>(k) * 17;
-    line(out, width - right + 12, row, width - right + 36, row, colour);
-    text(out, width - right + 42, row + 4, each.name, "start");
+    const double row = margin_top + 8 + static_cast<double>(k) * 17;
+    line(out, chart_width - margin_right + 12, row, chart_width - margin_right + 36, row, colour);
+    text(out, chart_width - margin_right + 42, row + 4, each.name, "start");
   }
   out << "</svg>\n";
   return out.str();

@@ -80,7 +80,7 @@ std::vector<std::uint64_t> seeds_of(const wishes& what) {
 }
 
 template <class Results>
-void draw(const Results& results, const wishes& what) {
+void write_requested_charts(const Results& results, const wishes& what) {
   if (!what.chart_dir.empty()) take(write_charts(results, what.chart_dir));
 }
 
@@ -118,7 +118,7 @@ void hold_balance(const wishes& what, traffic_reader read) {
   auto cells = read_all("balance", what.scenarios, read_scenario);
   const auto how = comparison_of(what);
   const auto results = take(run_comparison(std::move(cells), how));
-  draw(results, what);
+  write_requested_charts(results, what);
   show(results, how, what);
 }
 
@@ -149,7 +149,7 @@ void hold_membership(const wishes& what) {
     (void)take(with_settings({}, both));
   }
   const auto results = hold_trials(std::move(cells), how);
-  draw(results, what);
+  write_requested_charts(results, what);
   show(results, how, what);
   if (const auto wrong = complaint(results); !wrong.empty()) throw std::runtime_error(wrong);
 }

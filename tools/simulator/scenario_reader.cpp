@@ -73,11 +73,11 @@ void find_axes(const toml::table& from, const std::vector<std::string>& path, st
   }
 }
 
-std::string shown(const toml::node& value) {
+std::string toml_text(const toml::node& value) {
   if (const auto text = value.value_exact<std::string>()) return *text;
   std::ostringstream into;
   if (const auto* list = value.as_array()) {
-    for (std::size_t k = 0; k < list->size(); ++k) into << (k > 0 ? "/" : "") << shown((*list)[k]);
+    for (std::size_t k = 0; k < list->size(); ++k) into << (k > 0 ? "/" : "") << toml_text((*list)[k]);
     return into.str();
   }
   into << value.value<double>().value_or(0);
@@ -117,7 +117,7 @@ void expand(const toml::table& base, const std::vector<grid_axis>& axes, const s
       const auto& value = (*each.values)[index / rest];
       index %= rest;
       set_at(root, each.path, value);
-      cell += (cell.empty() ? "" : ", ") + each.path.back() + " " + shown(value);
+      cell += (cell.empty() ? "" : ", ") + each.path.back() + " " + toml_text(value);
       x = coordinate(value);
     }
     section from(&root, "", to);

@@ -98,7 +98,7 @@ void issue(const common_options& common, const certs_options& wanted) {
 }
 
 /// `check`: the same, and the exit code tells whether all of them count.
-void show(const common_options& common, const certs_options& wanted) {
+void show_certificate(const common_options& common, const certs_options& wanted) {
   if (wanted.words.empty()) throw stopped(usage_error, "troupe certs " + wanted.action + " takes files");
   table shown({{"FILE"}, {"WHO"}, {"ENDS IN", align::right}, {"BELIEVES", align::right}, {"COUNTS"}});
   json all = json::array();
@@ -142,7 +142,7 @@ void show(const common_options& common, const certs_options& wanted) {
 void certs(const common_options& common, const certs_options& wanted) {
   if (wanted.action == "init") return init(common, wanted);
   if (wanted.action == "issue") return issue(common, wanted);
-  show(common, wanted);
+  show_certificate(common, wanted);
 }
 
 }  // namespace

@@ -23,16 +23,16 @@ namespace {
 using json = nlohmann::ordered_json;
 using wire::text_of;
 
-struct traffic {
+struct edge_traffic {
   std::uint64_t ended = 0, failed = 0, took = 0;  // us
 
-  void add(const traffic& other) {
+  void add(const edge_traffic& other) {
     ended += other.ended;
     failed += other.failed;
     took += other.took;
   }
   /// All of it where the replica was started anew.
-  traffic since(const traffic& before) const {
+  edge_traffic since(const edge_traffic& before) const {
     if (before.ended > ended || before.took > took) return *this;
     return {ended - before.ended, failed - std::min(before.failed, failed), took - before.took};
   }
@@ -41,10 +41,10 @@ struct traffic {
 
 /// Who asks, and whom; an empty name for users.
 using edge = std::pair<std::string, std::string>;
-using call_graph = std::map<edge, traffic>;
+using call_graph = std::map<edge, edge_traffic>;
 
-std::map<std::pair<std::string, edge>, traffic> look_at_askers(const connection& to, bool says_missing) {
-  std::map<std::pair<std::string, edge>, traffic> all;  // by node
+std::map<std::pair<std::string, edge>, edge_traffic> look_at_askers(const connection& to, bool says_missing) {
+  std::map<std::pair<std::string, edge>, edge_traffic> all;  // by node
   const auto asked = to.answering();
   const auto told = fan_out(
       asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
@@ -115,7 +115,7 @@ class service_tree {
 
  private:
   void add(const std::string& asker, std::uint64_t asked, std::size_t depth) {
-    std::vector<std::pair<const edge*, const traffic*>> below;
+    std::vector<std::pair<const edge*, const edge_traffic*>> below;
     for (const auto& [which, has] : all_)
       if (which.first == asker) below.emplace_back(&which, &has);
     // First whoever takes most of its time.
@@ -123,7 +123,7 @@ class service_tree {
                      [](const auto& a, const auto& b) { return a.second->took > b.second->took; });
     for (const auto& [which, has] : below) add_one(which->second, *has, asked, depth);
   }
-  void add_one(const std::string& service, const traffic& has, std::uint64_t asked, std::size_t depth) {
+  void add_one(const std::string& service, const edge_traffic& has, std::uint64_t asked, std::size_t depth) {
     const bool is_known = std::find(shown_.begin(), shown_.end(), service) != shown_.end();
     const auto failed = 100. * static_cast<double>(has.failed) / static_cast<double>(has.ended);
     rows_.add({std::string(2 * depth, ' ') + service + (is_known ? " (above)" : ""),

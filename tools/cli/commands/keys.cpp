@@ -16,7 +16,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-void show(const common_options& common) {
+void show_keys(const common_options& common) {
   const connection to(common);
   const auto all = keys_of_everybody(to);
   json nodes = json::array();
@@ -78,7 +78,7 @@ void make(const common_options& common, const std::string& file) {
 void keys(const common_options& common, const key_options& wanted) {
   if (wanted.compromised && wanted.action != "retire")
     throw stopped(usage_error, "--compromised belongs to keys retire ID");
-  if (wanted.action.empty()) return show(common);
+  if (wanted.action.empty()) return show_keys(common);
   if (wanted.action == "new") return make(common, wanted.what);
   run_keyring_command(common, wanted);
 }

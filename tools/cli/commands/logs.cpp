@@ -121,7 +121,7 @@ class follower {
   bool is_taken_ = false;  // the last line
 };
 
-void print_lines(const common_options& common, std::vector<log_line> lines, std::size_t name_width) {
+void print_log_lines(const common_options& common, std::vector<log_line> lines, std::size_t name_width) {
   std::stable_sort(lines.begin(), lines.end(),
                    [](const auto& a, const auto& b) { return a.head.written < b.head.written; });
   for (const auto& line : lines) {
@@ -154,7 +154,7 @@ void logs(const common_options& common, const log_options& options) {
   std::vector<log_line> lines;
   for (const auto& node : nodes) followed.try_emplace(node.name, node, options);
   for (auto& [name, one] : followed) one.read(filter, options.most(), lines);
-  print_lines(common, std::move(lines), width);
+  print_log_lines(common, std::move(lines), width);
   // Until the cluster is down, or somebody interrupts.
   while (options.follow && std::filesystem::exists(here.folder() / "state.json")) {
     std::this_thread::sleep_for(poll);
@@ -162,7 +162,7 @@ void logs(const common_options& common, const log_options& options) {
       for (const auto& node : here.nodes()) followed.try_emplace(node.name, node, options);
     std::vector<log_line> fresh;
     for (auto& [name, one] : followed) one.read(filter, SIZE_MAX, fresh);
-    if (!fresh.empty()) print_lines(common, std::move(fresh), width);
+    if (!fresh.empty()) print_log_lines(common, std::move(fresh), width);
   }
 }
 

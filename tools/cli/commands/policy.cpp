@@ -57,7 +57,7 @@ std::vector<std::string> unusual_weights(admin::Explanation::Reader seen) {
   return found;
 }
 
-void show(const common_options& common, const connection& to, const policy_options& wanted) {
+void show_policies(const common_options& common, const connection& to, const policy_options& wanted) {
   const auto asked = to.answering(wanted.node);
   const auto told = fan_out(asked, [&](const auto& one) {
     return to.admin()
@@ -93,7 +93,7 @@ void policy(const common_options& common, const policy_options& wanted) {
   (void)to.serving(wanted.service);
   const bool orders = wanted.reset || !wanted.name.empty();
   if (!orders && !wanted.weights.empty()) throw stopped(usage_error, "--weight wants the name of a policy, too");
-  if (!orders) return show(common, to, wanted);
+  if (!orders) return show_policies(common, to, wanted);
   if (to.describe(wanted.service).policy() == rpc::owner_policy)
     throw stopped(failed,
                   wanted.service + " has virtual actors: calls go to their keys' owners, by no policy");

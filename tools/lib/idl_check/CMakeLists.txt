@@ -11,6 +11,7 @@ find_library(TROUPE_CAPNPC_LIBRARY capnpc REQUIRED)
 target_link_libraries(idl_check PUBLIC troupe_static_troupe "${TROUPE_CAPNPC_LIBRARY}")
 target_compile_definitions(idl_check PRIVATE CAPNP_SCHEMAS="${CAPNP_INCLUDE_DIRECTORY}")
 troupe_set_warnings(idl_check)
+troupe_optimize_lightly(idl_check)
 
 # The annotations are in the program, wherever it is run from.
 set(annotations_file "${PROJECT_SOURCE_DIR}/idl/troupe/annotations.capnp")

@@ -14,3 +14,4 @@ target_link_libraries(local_cluster
   PUBLIC troupe_static_troupe
   PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 troupe_set_warnings(local_cluster)
+troupe_optimize_lightly(local_cluster)

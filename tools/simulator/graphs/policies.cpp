@@ -223,7 +223,7 @@ class troupe_strategy final : public admission_strategy {
   std::unordered_map<std::uint32_t, ticket> waiting_;  // by visit
 };
 
-graph_policy ours(const char* name, const admission::options& options, bool throttles = true) {
+graph_policy troupe_policy(const char* name, const admission::options& options, bool throttles = true) {
   return {
       .name = name,
       .make = [options](const graph_service&, std::uint64_t) { return std::make_unique<troupe_strategy>(options); },
@@ -234,10 +234,10 @@ graph_policy ours(const char* name, const admission::options& options, bool thro
 
 const std::vector<graph_policy>& graph_policies() {
   static const std::vector<graph_policy> all = {
-      ours("troupe", {}),
-      ours("troupe_no_priority_shedding", {.priority_shedding = false}),
-      ours("troupe_no_fair_queuing", {.fair_queuing = false}),
-      ours("troupe_no_throttle", {}, false),
+      troupe_policy("troupe", {}),
+      troupe_policy("troupe_no_priority_shedding", {.priority_shedding = false}),
+      troupe_policy("troupe_no_fair_queuing", {.fair_queuing = false}),
+      troupe_policy("troupe_no_throttle", {}, false),
       {"none", [](const graph_service&, std::uint64_t) { return std::make_unique<plain_strategy>(); }},
       {"dagor", [](const graph_service&, std::uint64_t) { return std::make_unique<dagor_strategy>(); }, true},
       {"breakwater",

@@ -71,7 +71,7 @@ void read_services(section& from, graph_scenario& into) {
   });
 }
 
-graph_scenario read_cell(section& from) {
+graph_scenario read_graph_cell(section& from) {
   graph_scenario into;
   from.text("title", into.title);
   from.number("load", into.load, .01, 100);
@@ -108,7 +108,7 @@ double graph_scenario::capacity() const {
 }
 
 result<std::vector<graph_scenario>> parse_graph_scenario(std::string_view text, const std::string& name) {
-  return read_all_cells<graph_scenario>(text, name, read_cell);
+  return read_all_cells<graph_scenario>(text, name, read_graph_cell);
 }
 
 result<std::vector<graph_scenario>> read_graph_scenario(const std::filesystem::path& file) {

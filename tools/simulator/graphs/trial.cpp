@@ -11,11 +11,11 @@ namespace troupe::simulator {
 
 namespace {
 
-struct figure {
+struct graph_figure {
   const char* name;
   double graph_outcome::*value;
 };
-constexpr figure figures[] = {
+constexpr graph_figure graph_figures[] = {
     {"goodput", &graph_outcome::goodput},      {"mean_ms", &graph_outcome::mean_ms},
     {"p50_ms", &graph_outcome::p50_ms},        {"p99_ms", &graph_outcome::p99_ms},
     {"wasted", &graph_outcome::wasted},        {"worst_entry", &graph_outcome::worst_entry},
@@ -23,7 +23,7 @@ constexpr figure figures[] = {
 
 graph_outcome median_of(const std::vector<graph_outcome>& runs) {
   graph_outcome told;
-  for (const auto& each : figures) {
+  for (const auto& each : graph_figures) {
     std::vector<double> all;
     for (const auto& run : runs) all.push_back(run.*each.value);
     std::nth_element(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2), all.end());
@@ -38,7 +38,7 @@ std::optional<double> figure_of(const std::vector<graph_result>& all, const grap
     if (one.cell.file != where.cell.file || one.cell.cell != (cell.empty() ? where.cell.cell : cell))
       continue;
     for (const auto& row : one.rows)
-      for (const auto& each : figures)
+      for (const auto& each : graph_figures)
         if (row.policy == who && each.name == what) return row.median.*each.value;
   }
   return std::nullopt;
@@ -86,10 +86,10 @@ std::string table(const std::vector<graph_result>& all) {
   for (const auto& one : all) {
     if (one.cell.title != title) text += "\n" + (title = one.cell.title) + "\n";
     rows shown = {{one.cell.file + (one.cell.cell.empty() ? "" : ": " + one.cell.cell)}};
-    for (const auto& each : figures) shown[0].emplace_back(each.name);
+    for (const auto& each : graph_figures) shown[0].emplace_back(each.name);
     for (const auto& row : one.rows) {
       auto& line = shown.emplace_back(std::vector<std::string>{row.policy});
-      for (const auto& each : figures) line.push_back(simulator::shown(row.median.*each.value));
+      for (const auto& each : graph_figures) line.push_back(simulator::shown(row.median.*each.value));
     }
     text += "\n" + aligned(shown);
     for (const auto& each : one.verdicts) text += std::string(name_of(each.state)) + "  " + each.text + "\n";
@@ -102,7 +102,7 @@ std::string json(const std::vector<graph_result>& all, const graph_trial_options
   for (const auto& one : all) {
     nlohmann::ordered_json cell = {{"file", one.cell.file}, {"cell", one.cell.cell}, {"seeds", how.seeds}};
     for (const auto& row : one.rows)
-      for (const auto& each : figures) cell["contenders"][row.policy][each.name] = row.median.*each.value;
+      for (const auto& each : graph_figures) cell["contenders"][row.policy][each.name] = row.median.*each.value;
     for (const auto& each : one.verdicts)
       cell["aims"].push_back({{"aim", each.text}, {"is", name_of(each.state)}});
     cells.push_back(std::move(cell));

@@ -19,7 +19,7 @@ bool befalls_packets(fault_kind kind) {
   return kind == fault_kind::loss || kind == fault_kind::delay || kind == fault_kind::cut;
 }
 
-const char* name_of(fault_kind kind) {
+const char* fault_name(fault_kind kind) {
   switch (kind) {
     case fault_kind::loss:
       return "loss";
@@ -193,7 +193,7 @@ class performance {
       if (few) all_.seen_by_all().anomalous(node);
       if (few) meter_.suffers(node);
     }
-    ++fired_[name_of(it.kind)];
+    ++fired_[fault_name(it.kind)];
     const auto ends = it.lasts > duration{0} ? all_.now() + it.lasts : end_of_run();
     active_.emplace_back(which, it);
     steps_.push(ends, {act::end, which, 0, {}});
@@ -228,7 +228,7 @@ class performance {
       return;
     if (it.kind == fault_kind::leave || it.kind == fault_kind::crash)
       if (running() <= 2) return;
-    ++fired_[name_of(it.kind)];
+    ++fired_[fault_name(it.kind)];
     calm_ = std::max(calm_, all_.now());
     switch (it.kind) {
       case fault_kind::pause:
@@ -271,10 +271,10 @@ class performance {
 
   duration bound_of(std::size_t live) const {
     const auto bounds = membership::bounds_of(all_.how().mode.settings, live);
-    const auto& settings = all_.how().mode.settings;
-    return from_seconds((to_seconds(bounds.longest) + 20 * to_seconds(settings.probe_period)) *
+    const auto& timing = all_.how().mode.settings;
+    return from_seconds((to_seconds(bounds.longest) + 20 * to_seconds(timing.probe_period)) *
                         (1 + what_.skew)) +
-           settings.verdict_wait + 10s;
+           timing.verdict_wait + 10s;
   }
 
   void check_crash(const run_event& now) {

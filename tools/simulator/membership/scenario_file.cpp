@@ -96,7 +96,7 @@ void read_modes(section& from, std::vector<std::string>& into) {
     if (!find_mode(each)) from.complain("there is no mode '" + each + "'; there are ours, memberlist, swim");
 }
 
-cluster_scenario read_cell(section& from) {
+cluster_scenario read_cluster_cell(section& from) {
   cluster_scenario into;
   from.text("title", into.title);
   from.text("shown_by", into.shown_by);
@@ -170,7 +170,7 @@ void write_fault(writer& out, const fault& what) {
 }  // namespace
 
 result<std::vector<cluster_scenario>> parse_cluster_scenario(std::string_view text, const std::string& name) {
-  return read_all_cells<cluster_scenario>(text, name, read_cell);
+  return read_all_cells<cluster_scenario>(text, name, read_cluster_cell);
 }
 
 result<std::vector<cluster_scenario>> read_cluster_scenario(const std::filesystem::path& file) {

@@ -9,19 +9,19 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr std::size_t window = 128;         // RECV_QUEUE_SIZE
-constexpr double least_rate = 1;            // requests/s: DEFAULT_QPS
+constexpr std::size_t lalb_window = 128;         // RECV_QUEUE_SIZE
+constexpr double lalb_rate_min = 1;            // requests/s: DEFAULT_QPS
 constexpr double first_weight = 1e6;        // 1 request/s at 1 us: WEIGHT_SCALE, for whoever starts the tree
 constexpr double least_weight = 1;          // min_weight 1000, at a WEIGHT_SCALE of 1e9 for first_weight
 constexpr double punished_in_flight = 1.5;  // punish_inflight_ratio: mean ages up to this are normal
 
 /// The last answers of one server, as running sums, so that a mean over the window is one subtraction.
-class answers {
+class response_window {
  public:
   void add(double latency, time_point end) {
     const double sum = size_ == 0 ? 0 : newest().latency_sum;
-    if (size_ == window) oldest_ = (oldest_ + 1) % window, --size_;
-    entries_[(oldest_ + size_++) % window] = {sum + latency, end};
+    if (size_ == lalb_window) oldest_ = (oldest_ + 1) % lalb_window, --size_;
+    entries_[(oldest_ + size_++) % lalb_window] = {sum + latency, end};
   }
   /// An error stretches the last answer: no throughput, more latency.
   void charge(double latency, time_point end) {
@@ -39,21 +39,21 @@ class answers {
     double latency_sum = 0;
     time_point end{};
   };
-  entry& newest() { return entries_[(oldest_ + size_ - 1) % window]; }
-  const entry& newest() const { return entries_[(oldest_ + size_ - 1) % window]; }
+  entry& newest() { return entries_[(oldest_ + size_ - 1) % lalb_window]; }
+  const entry& newest() const { return entries_[(oldest_ + size_ - 1) % lalb_window]; }
   const entry& oldest() const { return entries_[oldest_]; }
 
-  std::array<entry, window> entries_{};
+  std::array<entry, lalb_window> entries_{};
   std::size_t oldest_ = 0, size_ = 0;
 };
 
-struct node {
+struct lalb_server {
   double base = 0;     // of the answers alone
   double weight = 0;   // now
   double latency = 0;  // s, mean; 0: unknown
   double begun = 0;    // s, sum of the times at which those in flight began
   double in_flight = 0;
-  answers last;
+  response_window last;
 };
 
 class lalb final : public policy {
@@ -66,7 +66,7 @@ class lalb final : public policy {
     for (std::size_t attempt = 0; attempt < what.candidates.size(); ++attempt) {
       double into = 0;
       drawn = draw(what.candidates, into);
-      node& its = nodes_[drawn];
+      lalb_server& its = nodes_[drawn];
       reweigh(its, now);
       if (its.weight >= into) break;  // otherwise those in flight have just made it too light
     }
@@ -76,7 +76,7 @@ class lalb final : public policy {
   }
 
   void ended(const verdict& what, time_point now) override {
-    node& its = nodes_[what.from];
+    lalb_server& its = nodes_[what.from];
     its.begun -= seconds(what.sent);
     if (--its.in_flight == 0) its.begun = 0;  // and with it what rounding left
     const double latency = to_seconds(now - what.sent);
@@ -96,7 +96,7 @@ class lalb final : public policy {
     double sum = 0, count = 0;
     for (const auto& each : nodes_)
       if (each.base > 0) sum += each.weight, ++count;
-    node& its = nodes_[which];
+    lalb_server& its = nodes_[which];
     its.base = its.weight = count == 0 ? first_weight : sum / count;
     its.latency = 0;
     its.last = {};
@@ -117,9 +117,9 @@ class lalb final : public policy {
     return among.back();
   }
 
-  static void weigh(node& its) {
+  static void weigh(lalb_server& its) {
     // The first answer tells no rate: throughput is counted from its end.
-    double rate = least_rate;
+    double rate = lalb_rate_min;
     if (its.last.counted() == 0) {
       its.latency = its.last.total();
     } else {
@@ -129,7 +129,7 @@ class lalb final : public policy {
     if (its.latency > 0) its.base = rate / its.latency;
   }
 
-  static void reweigh(node& its, time_point now) {
+  static void reweigh(lalb_server& its, time_point now) {
     double weight = its.base;
     if (its.in_flight > 0 && its.latency > 0) {
       const double age = seconds(now) - its.begun / its.in_flight;
@@ -140,7 +140,7 @@ class lalb final : public policy {
 
   random_source random_;
   double deadline_;
-  std::vector<node> nodes_;
+  std::vector<lalb_server> nodes_;
 };
 
 }  // namespace

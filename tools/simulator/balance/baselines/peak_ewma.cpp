@@ -74,7 +74,7 @@ class brpc_p2c final : public counting_policy {
 
   std::optional<server_index> pick(const pick_request& what, time_point now) override {
     sampled_.clear();
-    sample(what.candidates, choices_, random_, sampled_);
+    sample_servers(what.candidates, choices_, random_, sampled_);
     return least(sampled_, random_, [&](server_index each) { return score(each, now); });
   }
 

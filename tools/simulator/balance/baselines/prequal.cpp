@@ -140,7 +140,7 @@ std::optional<server_index> prequal::choose(const pick_request& what, time_point
   }
   for (auto left = removals_.take(how_.removals); left > 0; --left) evict(allowed);
   to_probe_.clear();
-  sample(what.candidates, probes_.take(how_.probes), random_, to_probe_);
+  sample_servers(what.candidates, probes_.take(how_.probes), random_, to_probe_);
   return chosen;
 }
 

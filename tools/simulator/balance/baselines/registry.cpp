@@ -17,14 +17,14 @@ namespace troupe::simulator {
 
 namespace {
 
-using maker = std::function<std::unique_ptr<policy>(const policy_context&, std::uint64_t)>;
+using policy_factory = std::function<std::unique_ptr<policy>(const policy_context&, std::uint64_t)>;
 
-struct entry {
+struct named_policy {
   std::string name;
-  maker make;
+  policy_factory make;
 };
 
-maker prequal_with(const prequal_options& how) {
+policy_factory prequal_with(const prequal_options& how) {
   return [how](const policy_context& of, std::uint64_t seed) { return make_prequal(of, seed, how); };
 }
 
@@ -51,8 +51,8 @@ constexpr prequal_options linear(double rif_share) {
 constexpr prequal_options latency_only{
     .ranking = prequal_options::rule::linear, .latency = prequal_options::estimate::measured, .rif_share = 0};
 
-const std::vector<entry>& everybody() {
-  static const std::vector<entry> all{
+const std::vector<named_policy>& all_policies() {
+  static const std::vector<named_policy> all{
       {"random", make_random},
       {"round_robin", make_round_robin},
       {"weighted_round_robin", make_weighted_round_robin},
@@ -85,7 +85,7 @@ const std::vector<entry>& everybody() {
 }
 
 // "troupe:prequal" is our own policy of that name, as a router has it.
-constexpr std::string_view ours = "troupe:";
+constexpr std::string_view troupe_prefix = "troupe:";
 
 // "hcl_q.99" is HCL at that quantile, for sweeps.
 std::optional<double> quantile_of(std::string_view name) {
@@ -102,24 +102,24 @@ std::optional<double> quantile_of(std::string_view name) {
 
 std::vector<std::string> policy_names() {
   std::vector<std::string> names;
-  for (const auto& each : everybody()) names.push_back(each.name);
+  for (const auto& each : all_policies()) names.push_back(each.name);
   return names;
 }
 
 result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
                                                   std::uint64_t seed) {
-  for (const auto& each : everybody())
+  for (const auto& each : all_policies())
     if (each.name == name) return each.make(of, seed);
-  if (name.starts_with(ours)) {
-    const auto kind = balancing::parse_policy_kind(name.substr(ours.size()));
+  if (name.starts_with(troupe_prefix)) {
+    const auto kind = balancing::parse_policy_kind(name.substr(troupe_prefix.size()));
     if (!kind) return kind.error();
     return make_troupe(of, seed, *kind);
   }
   if (const auto quantile = quantile_of(name)) return make_prequal(of, seed, {.hot_above = *quantile});
   std::string known;
-  for (const auto& each : everybody()) known += (known.empty() ? "" : ", ") + each.name;
+  for (const auto& each : all_policies()) known += (known.empty() ? "" : ", ") + each.name;
   return {code::invalid_argument, "there is no contender called " + std::string(name) + ": take one of " +
-                                      known + ", hcl_q.99 for HCL at that quantile, or " + std::string(ours) +
+                                      known + ", hcl_q.99 for HCL at that quantile, or " + std::string(troupe_prefix) +
                                       "hcl for that policy over our own statistics"};
 }
 

@@ -15,7 +15,7 @@ constexpr duration renewal = 1s;          // weight_update_period
 constexpr double error_penalty = 1;       // error_utilization_penalty
 constexpr duration report_averages = 1s;  // over which a server measures its utilisation
 
-struct node {
+struct weighted_server {
   double busy = 0, service = 0;  // smoothed: workers; worker time of a request, s
   double error_share = 0;
   double weight = 0;
@@ -34,14 +34,14 @@ class weighted_round_robin final : public policy {
     if (now >= renewed_ + renewal || renewed_ == time_point{}) renew(now);
     const auto turn =
         least(what.candidates, random_, [&](server_index each) { return nodes_[each].deadline; });
-    node& its = nodes_[turn];
+    weighted_server& its = nodes_[turn];
     reached_ = std::max(reached_, its.deadline);
     its.deadline += 1 / its.share;
     return turn;
   }
 
   void ended(const verdict& what, time_point now) override {
-    node& its = nodes_[what.from];
+    weighted_server& its = nodes_[what.from];
     if (what.load == nullptr) return;
     const auto& load = *what.load;
     const double passed = to_seconds(now - its.reported) / to_seconds(report_averages);
@@ -64,7 +64,7 @@ class weighted_round_robin final : public policy {
   }
 
  private:
-  double usable_weight(node& its, time_point now) const {
+  double usable_weight(weighted_server& its, time_point now) const {
     if (its.reporting_since == never) return 0;
     if (now - its.reported >= expiry) return its.reporting_since = never, 0;
     return now - its.reporting_since < blackout ? 0 : its.weight;
@@ -91,7 +91,7 @@ class weighted_round_robin final : public policy {
 
   random_source random_;
   double workers_;
-  std::vector<node> nodes_;
+  std::vector<weighted_server> nodes_;
   double reached_ = 0;
   bool plain_ = false;  // the schedule is plain round robin, which goes on from where it was
   time_point renewed_{};
