@@ -1,4 +1,4 @@
-# The benchmarks (TROUPE_BENCHMARKS): tools/bench_echo configures, builds and runs them. Peers and libraries
+# The benchmarks (TROUPE_BENCHMARKS): tools/bench configures, builds and runs them. Peers and libraries
 # that are not installed are left out; nothing else in the build needs them.
 add_custom_target(benchmarks)
 

@@ -15,7 +15,8 @@ troupe_add_tool(capnp_rpc_echo_client
 troupe_add_tool(bench_echo SOURCES bench_echo.cpp LINKS troupe_security)
 troupe_add_tool(tcp_echo_server SOURCES tcp_echo_server.cpp)
 troupe_add_tool(tcp_echo_client SOURCES tcp_echo_client.cpp LINKS echo_measurement)
-add_dependencies(benchmarks bench_echo troupe_echo_server troupe_echo_client capnp_rpc_echo_server
+add_dependencies(benchmarks bench_echo)
+add_dependencies(bench_echo troupe_echo_server troupe_echo_client capnp_rpc_echo_server
   capnp_rpc_echo_client tcp_echo_server tcp_echo_client)
 
 if(NOT TROUPE_GRPC)
@@ -24,4 +25,4 @@ endif()
 troupe_add_grpc(echo_grpc echo.proto)
 troupe_add_tool(grpc_echo_server SOURCES grpc_echo_server.cpp LINKS echo_grpc)
 troupe_add_tool(grpc_echo_client SOURCES grpc_echo_client.cpp LINKS echo_grpc echo_measurement)
-add_dependencies(benchmarks grpc_echo_server grpc_echo_client)
+add_dependencies(bench_echo grpc_echo_server grpc_echo_client)

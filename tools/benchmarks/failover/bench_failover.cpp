@@ -1,7 +1,7 @@
 // What a caller notices when one of three replicas is killed, or frozen, under a steady load: three processes
 // of examples/hello, open loop, latency counted from when each call should have left.
 //
-//   tools/bench_failover --rate 5000 --rounds 5
+//   tools/bench failover --rate 5000 --rounds 5
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>

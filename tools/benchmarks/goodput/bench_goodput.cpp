@@ -2,7 +2,7 @@
 // loop with a deadline. Of each cell the load is half of the capacity, then many times as much, then half
 // again.
 //
-//   tools/bench_goodput --loads 1.5,10 --takes 10 --deadlines 2,50 --replicas 1,3 --callers 1,20
+//   tools/bench goodput --loads 1.5,10 --takes 10 --deadlines 2,50 --replicas 1,3 --callers 1,20
 //
 // Capacity is what the replicas could answer if each were always at work: replicas / takes. Beside it is what
 // one queue in this process gets of the same load with as many threads: the most that this machine allows.

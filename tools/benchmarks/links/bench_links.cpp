@@ -1,7 +1,7 @@
 // What others notice when a node gets many links in one go, as after its restart: one process of
 // examples/hello under a steady load, and this one, which dials it a thousand times at once.
 //
-//   tools/bench_links --links 1000 --certificates
+//   tools/bench links --links 1000 --certificates
 #include <cstdio>
 #include <filesystem>
 #include <functional>

@@ -1,4 +1,4 @@
-// The replica of tools/bench_load. Its workers are the times at which they are free again: no thread and no
+// The replica of tools/bench load. Its workers are the times at which they are free again: no thread and no
 // processor is kept, so the queue is that of the textbook on any machine.
 #include <algorithm>
 #include <array>

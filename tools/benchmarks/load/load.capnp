@@ -1,5 +1,5 @@
 @0xdee1b90ad764af90;
-# What tools/bench_load calls: a queue that the simulator has, too.
+# What tools/bench load calls: a queue that the simulator has, too.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

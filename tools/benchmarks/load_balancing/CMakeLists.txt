@@ -11,7 +11,7 @@ troupe_add_tool(bench_load_balancing
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_dependencies(bench_load_balancing bench_load_balancing_server)
 
-# The same replicas, in every trouble at once: tools/chaos.
+# The same replicas, in every trouble at once: tools/bench chaos.
 troupe_add_tool(chaos
   SOURCES chaos.cpp caller.cpp execution_log.cpp network_namespace.cpp stream_watch.cpp upload_watch.cpp
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11)

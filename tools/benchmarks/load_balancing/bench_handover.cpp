@@ -1,7 +1,7 @@
 // What readers of streams notice when one of three replicas is killed, frozen, or drains: how long the next
 // number is late, and whether one is missing or comes twice.
 //
-//   tools/bench_handover --streams 200 --items 100 --rounds 5
+//   tools/bench handover --streams 200 --items 100 --rounds 5
 #include <algorithm>
 #include <array>
 #include <cstdio>

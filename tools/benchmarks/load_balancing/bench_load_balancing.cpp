@@ -3,7 +3,7 @@
 // everything), one with unsafe ones (for which the choice is all there is). Policies take turns within each
 // scenario.
 //
-//   tools/bench_load_balancing --rounds 3 --scenarios slow,sinkhole
+//   tools/bench load_balancing --rounds 3 --scenarios slow,sinkhole
 //
 // The servers write down what they execute: an unsafe call that was executed twice fails the benchmark.
 #include <algorithm>

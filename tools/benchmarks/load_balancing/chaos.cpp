@@ -2,7 +2,7 @@
 // idempotent call must not fail while a healthy replica is there, no unsafe one may be executed twice, and of
 // a stream each item comes once, in either direction.
 //
-//   tools/chaos --minutes 20 --seed 7
+//   tools/bench chaos --minutes 20 --seed 7
 //
 // Five replicas, of which at most three are in trouble, or just back from one, at once: killed, frozen, 20
 // times slower, restarted, or cut off (which takes root). The seed gives what happens, and when; what the

@@ -1,7 +1,7 @@
 // Whether a busy service keeps gossip waiting: how long a node takes to answer a membership ping while its
 // event loop, which packets and services share, serves calls as fast as it can.
 //
-//   bench_gossip_delay --seconds 20
+//   tools/bench gossip_delay --seconds 20
 //
 // The ping is a packet of membership's own, from nobody of the cluster's, once every 5 ms. Calls come from
 // another process's worth of threads with a full window.

@@ -1,7 +1,7 @@
 // What membership costs and how soon everybody knows, on this machine: our nodes beside Serf's agents, each a
 // process, the same things done to both, one after the other, round after round.
 //
-//   tools/bench_membership --rounds 3
+//   tools/bench membership --rounds 3
 //
 // In each round each fleet starts, idles (processor time and bytes are counted), loses one agent by SIGKILL,
 // gets one more, and then shares all cores with a program that keeps them busy, while nobody dies.

@@ -2,7 +2,7 @@
 // taken, and of one that answers wrongly at once. Each case has a cluster of its own, and a caller that
 // starts when it has begun.
 //
-//   tools/bench_mixed --seconds 5 --policy round_robin
+//   tools/bench mixed --seconds 5 --policy round_robin
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>

@@ -1,9 +1,9 @@
 // What open streams cost: memory at the replica that has them and at their reader, and time while nothing
 // happens.
 //
-//   tools/bench_open_streams --streams 10000             nothing comes by them
-//   tools/bench_open_streams --streams 10000 --sleeping  and each handler has a timer of its own
-//   tools/bench_open_streams --streams 10000 --unread    each has as much to say as it may, and nobody reads
+//   tools/bench open_streams --streams 10000             nothing comes by them
+//   tools/bench open_streams --streams 10000 --sleeping  and each handler has a timer of its own
+//   tools/bench open_streams --streams 10000 --unread    each has as much to say as it may, and nobody reads
 #include <cstdio>
 #include <filesystem>
 #include <local_cluster/local_cluster.hpp>

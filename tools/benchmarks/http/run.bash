@@ -1,17 +1,13 @@
-#!/usr/bin/env bash
+# Sourced by tools/bench.
+#
 # How many calls a gateway takes by JSON over HTTP on one core, and how long one takes beside a direct call. wrk and two
 # replicas of examples/hello share another core. A minute.
 #
-#   tools/bench_http             5 s at a time
-#   tools/bench_http 20          20 s
-set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/prepare_debian.bash"
+#   tools/bench http             5 s at a time
+#   tools/bench http 20          20 s
 
 packages+=(wrk)
-install_packages
-configure
-build bin/troupe hello_greeter
-export PATH=$troupe_build/bin:$PATH
+prepare troupe_command hello_greeter
 folder=$(mktemp -d)
 cd "$folder"
 trap 'troupe down > /dev/null 2>&1; rm -rf "$folder"' EXIT
@@ -26,7 +22,7 @@ for round in 1 2 3; do
     python3 -c 'import json, sys; print("p50 {p50}us, p99 {p99}us".format(**json.load(sys.stdin)["micros"]))'
   for connections in 1 64; do
     printf 'round %s, %2s connections: ' "$round" "$connections"
-    taskset -c "$theirs" wrk -t1 -c"$connections" -d"${1:-5}s" --latency -s "$troupe_root/tools/bench/http/greet.lua" "$url/hello.Greeter/greet" |
+    taskset -c "$theirs" wrk -t1 -c"$connections" -d"${1:-5}s" --latency -s "$troupe_root/tools/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |
       awk '/ 50%/ { p50 = $2 } / 99%/ { p99 = $2 } /Requests\/sec/ { rate = $2 } /Non-2xx|Socket errors/ { bad = ", " $0 }
            END { printf "%.0f calls/s, p50 %s, p99 %s%s\n", rate, p50, p99, bad }'
   done

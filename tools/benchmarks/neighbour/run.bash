@@ -1,17 +1,13 @@
-#!/usr/bin/env bash
+# Sourced by tools/bench.
+#
 # What a busy neighbour does to a node, by how their cgroups are set. A greeter shares one core with 64 processes that
 # spin; on another core three members watch it with the timing of a LAN, and wrk calls it through one. For root.
 #
-#   tools/bench_neighbour        12 s a row
-#   tools/bench_neighbour 60     60 s
-set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/prepare_debian.bash"
+#   tools/bench neighbour        12 s a row
+#   tools/bench neighbour 60     60 s
 
 packages+=(wrk)
-install_packages
-configure
-build bin/troupe hello_greeter feed_ticker
-PATH=$troupe_build/bin:$PATH
+prepare troupe_command hello_greeter feed_ticker
 seconds=${1:-12}
 
 # weigh CGROUP WEIGHT and limit CGROUP PERCENT are systemd's CPUWeight and CPUQuota.
@@ -56,7 +52,7 @@ print(up["http"], *(node["pid"] for node in up["nodes"] if node["name"] == "gree
     taskset -c 0 sh -c 'echo $$ >"$0/cgroup.procs"; while :; do :; done' "$4" &
   done
   move "$pid" "$own"
-  calls=$(wrk -t1 -c16 -d"$seconds" --latency -s "$troupe_root/tools/bench/http/greet.lua" "$url/hello.Greeter/greet" |
+  calls=$(wrk -t1 -c16 -d"$seconds" --latency -s "$troupe_root/tools/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |
     awk '/ 99%/ { p99 = $2 } /requests in/ { all = $1 } /Non-2xx/ { failed = $NF }
          END { printf "%.0f | %s | %d", (all - failed) / seconds, p99, failed }' seconds="$seconds")
   troupe logs watcher-1 >watched

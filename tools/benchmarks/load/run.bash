@@ -1,26 +1,22 @@
-#!/usr/bin/env bash
+# Sourced by tools/bench.
+#
 # Whether troupe bench tells the truth: its times beside the simulator's for one and the same queue, what it sees of a
 # replica that stands still, and how many calls it makes on one core. Three minutes, on two idle cores. It fails where
 # p99 is more than 5% off, or a core makes fewer than 200,000 calls a second.
-set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/prepare_debian.bash"
 
-install_packages
-configure -DTROUPE_BENCHMARKS=ON
-build bin/troupe bench_load_server
-export PATH=$troupe_build/bin:$PATH
+prepare troupe_command bench_load_server
 folder=$(mktemp -d)
 cd "$folder"
 trap 'troupe down > /dev/null 2>&1; rm -rf "$folder"' EXIT
 read -r ours theirs < <(first_and_last_core)
-taskset -c "$theirs" troupe up "$troupe_root/tools/bench/load" > /dev/null
+taskset -c "$theirs" troupe up "$troupe_root/tools/benchmarks/load" > /dev/null
 bench() { taskset -c "$ours" troupe bench "$@"; }
 in_all() { grep -E '^(REPLICA|in all)'; }
 verdict=0
 
 echo "Transport: Unix sockets"
 echo "8 workers, 0 to 40 ms of work, 300 calls/s at random times"
-troupe sim balance "$troupe_root/tools/bench/load/queue.toml" --policies random --seeds 3 -o json > simulated.json
+troupe sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 -o json > simulated.json
 bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --for 2m --expect errors=0 -o json > measured.json
 python3 - <<'END' || verdict=1
 import json
