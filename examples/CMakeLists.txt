@@ -6,6 +6,9 @@ if(TARGET troupe::sqlite)
 endif()
 foreach(example IN LISTS examples)
   add_subdirectory(${example})
+  get_directory_property(targets DIRECTORY ${example} BUILDSYSTEM_TARGETS)
+  list(FILTER targets EXCLUDE REGEX "_api$")
+  troupe_optimize_lightly(${targets})
 endforeach()
 
 # Installed, an example is its folder with its programs in it, where `troupe up` looks first.

@@ -13,8 +13,9 @@ add_compile_options(-fno-semantic-interposition -fno-plt -fvisibility-inlines-hi
 include(TroupeModules)
 troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
-# These run only at startup or for an operator.
-troupe_optimize_lightly(troupe_config troupe_admin troupe_node)
+# None of these is on the path of a call.
+troupe_optimize_lightly(troupe_admin troupe_config troupe_gateway_interface troupe_membership troupe_node troupe_os
+  troupe_telemetry_logging troupe_virtual_actors_storage)
 
 # The admin service's stubs come from Troupe's own compiler plugin. They are placed next to what idl/ generates.
 set(idl_root "${PROJECT_SOURCE_DIR}/idl")

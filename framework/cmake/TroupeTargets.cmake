@@ -13,6 +13,9 @@ if(TROUPE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endif()
 
+# GCC compiles large translation units faster if it collects its garbage only above 512 MiB.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
+
 find_program(TROUPE_MOLD mold)
 find_program(TROUPE_LLD ld.lld)
 if(TROUPE_MOLD)

@@ -1,5 +1,5 @@
 @0xe6c1f2a05d7b4983;
-# What the tests of rooms service and node serve and call.
+# What the tests of modules api and node serve and call.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

@@ -1,4 +1,4 @@
-// What the tests of this room play on.
+// What the tests of this module play on.
 #pragma once
 
 #include <cstdint>

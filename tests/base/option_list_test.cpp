@@ -51,7 +51,7 @@ constexpr std::array all = {
     option_of<&options::nested, &nested_options::share>("share", above(0).up_to(1), "How much of it."),
 };
 static_assert(covers<options>(all));
-constexpr option_list<options> list{"room", all};
+constexpr option_list<options> list{"section", all};
 
 const option& named(std::string_view name) {
   for (const auto& each : all)
@@ -143,11 +143,11 @@ TEST_CASE("a list checks what code has written, with the list's name") {
   CHECK(list.check(options{.name = "ann"}));
   const auto wrong = list.check(options{.period = 90s, .name = "ann"});
   REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().text == "option room.period is 90 s: it must be 50 ms to 60 s");
+  CHECK(wrong.error().text == "option section.period is 90 s: it must be 50 ms to 60 s");
   CHECK(list.check(options{.level = "loud", .name = "ann"}).error().text ==
-        "option room.level is 'loud': it must be info, warn or off");
+        "option section.level is 'loud': it must be info, warn or off");
   CHECK(list.check(options{.name = "ann", .nested = {.share = 2}}).error().text ==
-        "option room.share is 2: it must be above 0 and at most 1");
+        "option section.share is 2: it must be above 0 and at most 1");
 }
 
 TEST_CASE("bounds say both ends, one, or what kind of value it is") {

@@ -124,7 +124,7 @@ TEST_CASE("words are an error unless the program takes them") {
   CHECK(said->arguments == words);
 }
 
-TEST_CASE("help has the program's options before a node's, and those of the rooms on demand") {
+TEST_CASE("help has the program's options before a node's, and those of the sections on demand") {
   program it;
   std::vector<std::string> words;
   it.own.words("WORD...", words, "What to look for.");

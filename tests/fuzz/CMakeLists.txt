@@ -16,7 +16,7 @@ endforeach()
 troupe_add_fuzzer(authorization troupe_security_authorization)
 target_include_directories(fuzz_authorization PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(handshake troupe_net)
-# That source alone: its room stands on most of the others.
+# That source alone: its module stands on most of the others.
 troupe_add_fuzzer(record troupe_virtual_actors_sharding)
 target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/virtual_actors/records.cpp")
 troupe_add_fuzzer(recording spdlog::spdlog)

@@ -1,4 +1,4 @@
-# The schema compiler's plugin: `capnp compile -ocapnpc-troupe`. It links rooms without CAF only, as the room
+# The schema compiler's plugin: `capnp compile -ocapnpc-troupe`. It links modules without CAF only, as the module
 # `node` is built with what it generates.
 troupe_add_tool(capnpc-troupe
   SOURCES

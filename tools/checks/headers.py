@@ -17,7 +17,7 @@ CLANG = "clang++-14"
 OPTIONS = ["-D__cpp_impl_coroutine=201902L", "-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
 # Built only where a package is there that nothing else needs, or outside of this build.
-OPTIONAL = re.compile(r"tools/bench/echo/grpc_|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
+OPTIONAL = re.compile(r"tools/benchmarks/echo/grpc_|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
 
 
 class reader:

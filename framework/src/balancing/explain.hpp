@@ -1,5 +1,5 @@
 // Tells of each replica of a service what its score is made of, and why it is not picked: explanation.hpp's
-// candidates, from what this room keeps.
+// candidates, from what this module keeps.
 #pragma once
 
 #include <cstdint>

@@ -81,9 +81,9 @@ void append_own(std::string& to, const program_options& own) {
 }
 
 void append_common(std::string& to, node_options& defaults) {
-  append_entry(to, "--help, --help-all", "This text; with the options of the rooms, too.");
+  append_entry(to, "--help, --help-all", "This text; with the options of the sections, too.");
   append_entry(to, "--config FILE",
-               "A TOML file with options: tables [node], [program], one for each room, and "
+               "A TOML file with options: tables [node], [program], one for each section, and "
                "[service.\"NAME\"].");
   append_entry(to, "--service NAME:KEY=VALUE,...",
                "Options of one service, such as shop.Cart:policy=round_robin,load=.5; once for each.");
@@ -101,7 +101,7 @@ void append_rooms(std::string& to, node_options& defaults) {
   }
   to +=
       "\nOptions of one service, by --service: policy, aperture, weights of the score's terms, options of "
-      "balance and\nretry with the room before them, and:\n";
+      "balance and\nretry with the section before them, and:\n";
   const hosting usual;
   for (const auto& each : hosting::list().options)
     append_entry(to, hosting::list().full_name(each), described(each, each.text(&usual)));
@@ -114,7 +114,7 @@ constexpr const char* page_begins =
     "Made from the lists of options by `troupe options >framework/docs/options.md`; a test holds it to "
     "them.\n\n"
     "## How they are said\n\n"
-    "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a room have "
+    "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a section have "
     "its\n"
     "name before them (`balance.ejection.first`). `-` and `_` are one letter.\n\n"
     "| where | how |\n|---|---|\n"
@@ -123,7 +123,7 @@ constexpr const char* page_begins =
     "| in a file, `--config node.toml` | `[node]` with `listen = \"127.0.0.1:7000\"`, `[balance.ejection]` "
     "with "
     "`first = \"2s\"` |\n"
-    "| in a cluster file, for all its nodes | the same tables of rooms; of a node its `arguments` |\n"
+    "| in a cluster file, for all its nodes | the same tables of sections; of a node its `arguments` |\n"
     "| on the command line | `--listen 127.0.0.1:7000 --balance.ejection.first 2s` |\n\n"
     "Each goes before those above it, the command line before everything. For one service some of them can "
     "be "
@@ -136,7 +136,7 @@ constexpr const char* page_begins =
 constexpr const char* page_of_services =
     "\n## Of one service\n\n"
     "In a file `[service.\"shop.Cart\"]` with the keys below; on the command line `--service "
-    "shop.Cart:policy=random,load=.5`, once for\neach service. Besides these there are, with their room "
+    "shop.Cart:policy=random,load=.5`, once for\neach service. Besides these there are, with their section "
     "before "
     "them, all options of `balance`, `balance.weight`,\n`balance.ejection` and `retry`; the weights also as "
     "`weights = { load = 0.5 }`. What `hosting` says goes before what the program\nwrote where it hosts the "
@@ -191,7 +191,7 @@ std::string help_text(const std::string& program, const program_options* own, no
     append_rooms(text, defaults);
   else
     text +=
-        "\n--help-all lists the options of the rooms, too: how membership, balancing, retries and links are "
+        "\n--help-all lists the options of the sections, too: how membership, balancing, retries and links are "
         "tuned.\n";
   text += "\nPrecedence: the program's own defaults, then --config, then the options here.\n";
   return text;

@@ -140,7 +140,7 @@ constexpr std::array node_option_table = {
         "How replicas of services are chosen of which nobody says anything else."),
 };
 
-// Those of rooms have lists of their own: membership, gossip, server, links, keep_alive, hosting; features
+// Those of sections have lists of their own: membership, gossip, server, links, keep_alive, hosting; features
 // are for tests, interceptors the program's. Routing is counted by the policy, the gateway by metrics, traces
 // too, trust ten times, the log twice.
 constexpr std::size_t members_without_option = 8, further_options_of_members = 11;

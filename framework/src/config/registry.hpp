@@ -1,7 +1,7 @@
 // Every option of a node by its full name, wherever it lives: what files, command lines, help texts and the
 // page of options are made of.
 //
-// The node's own options have no dot: "listen". Those of a room have its name before them: "retry.throttle".
+// The node's own options have no dot: "listen". Those of a section have its name before them: "retry.throttle".
 #pragma once
 
 #include <span>
@@ -21,11 +21,11 @@ struct registered_option {
   void* (*home)(node_options& of);  // the struct that has it
   const char* environment = "";     // the variable that it may come from
 
-  /// The room's name, or "node".
+  /// The section's name, or "node".
   std::string_view table() const;
 };
 
-/// The node's own first, then room by room.
+/// The node's own first, then section by section.
 const std::vector<registered_option>& option_registry();
 /// With '-' as '_'; null: there is none.
 const registered_option* find_option(std::string_view written);
@@ -39,7 +39,7 @@ struct said_option {
   std::string service;  // that it is said of; empty: of the node
 };
 
-/// Changes `options` by all that is said, later ones last; but the node's own before any of a room, so that
+/// Changes `options` by all that is said, later ones last; but the node's own before any of a section, so that
 /// membership's timing is that of the profile and the address that are said, and services last. Names must be
 /// known. Errors: invalid_argument, as option::set and as `set_for_service` have them, behind the place.
 result<void> apply(std::vector<said_option> said, node_options& options);

@@ -2,7 +2,7 @@
 //
 //   [node]                               # the node's own
 //   listen = "127.0.0.1:7000"
-//   [balance]                            # a room's; [balance.ejection], or ejection.first here
+//   [balance]                            # a section's; [balance.ejection], or ejection.first here
 //   ejection.first = "2s"
 //   [service."shop.Cart"]                # of one service
 //   policy = "consistent_hash"

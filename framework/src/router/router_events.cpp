@@ -111,8 +111,8 @@ bool router_actor::on_partial_message(node_id from, attempt_id attempt, std::siz
   if (admitted) return true;
   // The replica did nothing wrong, so its statistics see a cancellation. The caller gets the real reason.
   core_.cancel(id, now, actions_);
-  for (auto& action : actions_)
-    if (auto* const ended = std::get_if<router::finish>(&action); ended != nullptr && ended->call == id)
+  for (auto& pending : actions_)
+    if (auto* const ended = std::get_if<router::finish>(&pending); ended != nullptr && ended->call == id)
       ended->failure = admitted.error();
   run_actions();
   return false;

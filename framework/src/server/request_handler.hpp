@@ -1,4 +1,4 @@
-// What a service actor hosts. The service room implements it with coroutines; the actor only knows turns.
+// What a service actor hosts. The api module implements it with coroutines; the actor only knows turns.
 #pragma once
 
 #include <functional>

@@ -8,7 +8,7 @@
 namespace troupe::command {
 
 void add_options_command(command_line& to) {
-  to.add_command("options", "Lists every option of a node, room by room, in Markdown.",
+  to.add_command("options", "Lists every option of a node, section by section, in Markdown.",
           "  troupe options | less\n"
           "  troupe options >framework/docs/options.md     after a list of options has changed\n",
           [] { std::fputs(options_page().c_str(), stdout); });

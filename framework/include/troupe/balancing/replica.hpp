@@ -9,7 +9,7 @@
 
 namespace troupe::balancing {
 
-/// A replica's place in everything that this room keeps; stable, and used anew after a removal.
+/// A replica's place in everything that this module keeps; stable, and used anew after a removal.
 using replica_index = std::uint32_t;
 
 /// How far away a replica is: the value of the zone term.

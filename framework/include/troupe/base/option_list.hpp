@@ -1,6 +1,6 @@
 // Options that tell themselves: what is said of an option once, and what can be made of it.
 //
-// Each room lists the options of its struct: name, member, bounds with their unit, one sentence. From the
+// Each section lists the options of its struct: name, member, bounds with their unit, one sentence. From the
 // list come the check of the bounds, with its error texts (here), files, command lines, help texts and
 // framework/docs/options.md (node), and the settings of the simulator. A value comes and goes as a text;
 // where it stood is not known here.

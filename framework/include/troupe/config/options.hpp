@@ -1,6 +1,6 @@
 // How a node is set up: from code, from a TOML file, from the command line, each overriding the one before.
 //
-// What each option is, and its bounds, stands in the lists of the rooms; framework/docs/options.md has them
+// What each option is, and its bounds, stands in the lists of the sections; framework/docs/options.md has them
 // all, and says how they are written.
 #pragma once
 
@@ -108,7 +108,7 @@ struct node_options {
   /// an older one.
   wire::feature_set features = wire::feature_set::all();
 
-  /// Those of no room.
+  /// Those of no section.
   static option_list<node_options> list();
   /// Errors: invalid_argument, naming the option, its value and its bounds.
   result<void> validate() const;
@@ -120,7 +120,7 @@ membership::options membership_of(const node_options& options);
 /// REQUIRES: the options are valid.
 hosting hosting_of(const node_options& options, std::string_view service, hosting how);
 
-/// Overrides `options` by what the file says: tables of options, [node] and one for each room, and
+/// Overrides `options` by what the file says: tables of options, [node] and one for each section, and
 /// [service."NAME"]. Errors: not_found for a file that is not there; invalid_argument for one that is no
 /// TOML, or has a key or a value that means nothing, with line and column.
 result<void> read_options_file(const std::string& path, node_options& options);

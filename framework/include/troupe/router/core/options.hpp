@@ -1,4 +1,4 @@
-// How the life of a call is bounded, and what its two inner rooms may do. What each option is, and its
+// How the life of a call is bounded, and what its two inner modules may do. What each option is, and its
 // bounds, stands in `list`; the policy of all services is among the node's own options.
 #pragma once
 

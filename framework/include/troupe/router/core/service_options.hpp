@@ -31,8 +31,8 @@ struct service_options {
   std::optional<std::uint32_t> aperture;       // as options::aperture; none: as it is
   std::vector<option_setting> changes;         // "balance.warm_up", "retry.attempts_max"; later ones count
 
-  /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the rooms
-  /// balance and retry with the room before it. Errors: invalid_argument, for a name that is none, with what
+  /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the sections
+  /// balance and retry with the section before it. Errors: invalid_argument, for a name that is none, with what
   /// was probably meant, and for a value out of its bounds.
   result<void> set(std::string_view written, std::string_view value);
 
