@@ -16,8 +16,9 @@ class own_rack final : public troupe::balancing::policy {
 
   std::string_view name() const override { return "own_rack"; }
 
-  troupe::balancing::preference pick(const troupe::balancing::candidates& among, const troupe::balancing::request&,
-                                   troupe::random_source& random) override {
+  troupe::balancing::preference pick(const troupe::balancing::candidates& among,
+                                     const troupe::balancing::request&,
+                                     troupe::random_source& random) override {
     near_.clear();
     for (const auto each : among)
       if (among.facts(each).name.starts_with(prefix_)) near_.push_back(each);

@@ -1,10 +1,10 @@
 // The decisions that a node makes when a request arrives.
+#include "admission/admission_controller.hpp"
+
 #include <optional>
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "admission/admission_controller.hpp"
 
 namespace {
 

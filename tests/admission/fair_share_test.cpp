@@ -1,6 +1,6 @@
-#include <doctest/doctest.h>
-
 #include "admission/fair_share.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using admission::fair_share;

@@ -1,4 +1,6 @@
 // The request queue in front of one worker, in virtual time.
+#include "admission/request_queue.hpp"
+
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -7,7 +9,6 @@
 
 #include <doctest/doctest.h>
 
-#include "admission/request_queue.hpp"
 #include <troupe/base/random.hpp>
 
 namespace {

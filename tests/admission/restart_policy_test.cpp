@@ -1,7 +1,7 @@
 // When a service takes requests, and when one that died is started again.
-#include <doctest/doctest.h>
-
 #include "admission/restart_policy.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::admission;

@@ -1,6 +1,6 @@
-#include <doctest/doctest.h>
-
 #include "admission/sample_window.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using admission::sample_window;

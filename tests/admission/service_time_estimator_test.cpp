@@ -1,7 +1,7 @@
 // How long a service takes for a request, as its load report tells it.
-#include <doctest/doctest.h>
-
 #include "admission/service_time_estimator.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::admission;

@@ -1,7 +1,7 @@
 // When a service instance counts as stuck, in virtual time.
-#include <doctest/doctest.h>
-
 #include "admission/stuck_detector.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 

@@ -9,8 +9,8 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "ring.troupe.hpp"
 #include "api/lab.hpp"
+#include "ring.troupe.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
-#include "forked.hpp"
 #include "api/duo.hpp"
+#include "forked.hpp"
 
 using namespace troupe;
 using lab::at_once;

@@ -6,9 +6,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/interceptor.hpp>
-#include "server/incoming_request.hpp"
 
 #include "lab.hpp"
+#include "server/incoming_request.hpp"
 
 using namespace troupe;
 
@@ -83,7 +83,8 @@ class clumsy final : public interceptor {
 class thrower final : public balancing::policy {
  public:
   std::string_view name() const override { return "thrower"; }
-  balancing::preference pick(const balancing::candidates&, const balancing::request&, random_source&) override {
+  balancing::preference pick(const balancing::candidates&, const balancing::request&,
+                             random_source&) override {
     throw std::runtime_error("out of dice");
   }
 };
@@ -128,7 +129,8 @@ namespace {
 class rejecting_interceptor final : public interceptor {
  public:
   void before_request(context& ctx, std::string_view method) override {
-    if (method == "put" && ctx.attempt() == 1) return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
+    if (method == "put" && ctx.attempt() == 1)
+      return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
     if (method == "put") return ctx.fail(code::resource_exhausted, "the queue is full");
     if (method == "charge") ctx.refuse(code::resource_exhausted, "the queue is full");
   }

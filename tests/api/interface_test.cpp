@@ -1,9 +1,9 @@
 // What generated code does for an interface that has grown.
 #include <doctest/doctest.h>
 
+#include "api/lab.hpp"
 #include "combinations.troupe.hpp"
 #include "grown.troupe.hpp"
-#include "api/lab.hpp"
 
 using namespace troupe;
 

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include <troupe/node/node.hpp>
-#include "net/socket.hpp"
 
 #include "lab.troupe.hpp"
+#include "net/socket.hpp"
 
 namespace lab {
 

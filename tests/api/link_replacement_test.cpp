@@ -10,9 +10,9 @@
 
 #include <troupe/admin.troupe.hpp>
 
+#include "api/lab.hpp"
 #include "feed.troupe.hpp"
 #include "node/registry.hpp"
-#include "api/lab.hpp"
 #include "store.troupe.hpp"
 
 using namespace troupe;

@@ -13,8 +13,8 @@
 #include <troupe/interceptor.hpp>
 #include <troupe/when_all.hpp>
 
-#include "feed.troupe.hpp"
 #include "api/lab.hpp"
+#include "feed.troupe.hpp"
 
 using namespace troupe;
 using lab::eventually;

@@ -1,11 +1,12 @@
 // Who uses whom, among many routers and many replicas.
+#include "balancing/aperture.hpp"
+
 #include <algorithm>
 #include <set>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "balancing/aperture.hpp"
 #include <troupe/base/random.hpp>
 
 using namespace troupe;

@@ -1,12 +1,12 @@
 // Who is left out, and how it comes back: over a set of replicas, in virtual time.
+#include "balancing/ejection.hpp"
+
 #include <cmath>
 #include <map>
 #include <numeric>
 #include <set>
 
 #include <doctest/doctest.h>
-
-#include "balancing/ejection.hpp"
 
 #include "balancing/replica_set_fixture.hpp"
 

@@ -1,10 +1,11 @@
 // What is told of each replica to whoever asks why.
+#include "balancing/explain.hpp"
+
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "balancing/explain.hpp"
 #include <troupe/balancing/score.hpp>
 
 using namespace troupe;

@@ -1,4 +1,6 @@
 // Whose key it is: every router agrees, and few keys move.
+#include "balancing/hash_ring.hpp"
+
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -6,7 +8,6 @@
 
 #include <doctest/doctest.h>
 
-#include "balancing/hash_ring.hpp"
 #include <troupe/base/hash.hpp>
 
 using namespace troupe;

@@ -1,4 +1,6 @@
 // The lowest of many scores, and a fair draw among those that are as good.
+#include "balancing/min_score_index.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
@@ -6,8 +8,6 @@
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "balancing/min_score_index.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

@@ -37,7 +37,8 @@ inline std::map<replica_index, int> play(bench& it, int calls, replica_index mut
 }
 
 /// Of 60 calls over four replicas and a new one that never answers, how many the new one got. Policies that
-/// compare statistics give it one, for which they wait (troupe/balancing/policy.hpp): each one's test says so.
+/// compare statistics give it one, for which they wait (troupe/balancing/policy.hpp): each one's test says
+/// so.
 inline int lost_at_mute_newcomer(policy_kind kind) {
   bench it(4, kind);
   it.warm();

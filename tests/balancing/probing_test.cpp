@@ -1,12 +1,12 @@
 // Whom to ask for its load, how often, and what bounces leave of that.
+#include "balancing/probing.hpp"
+
 #include <cmath>
 #include <map>
 #include <numeric>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "balancing/probing.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

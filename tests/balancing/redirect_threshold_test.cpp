@@ -1,7 +1,7 @@
 // How many others a request puts up with before it goes elsewhere.
-#include <doctest/doctest.h>
-
 #include "balancing/redirect_threshold.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::balancing;

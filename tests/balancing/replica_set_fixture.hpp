@@ -9,8 +9,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/balancing/policy.hpp>
-#include "balancing/replica_set.hpp"
 #include <troupe/balancing/score.hpp>
+
+#include "balancing/replica_set.hpp"
 
 namespace troupe::balancing::test {
 

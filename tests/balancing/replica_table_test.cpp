@@ -1,11 +1,11 @@
 // Who is there: indices that are used anew, lives that tell them apart, and an order that all routers share.
+#include "balancing/replica_table.hpp"
+
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "balancing/replica_table.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

@@ -1,11 +1,12 @@
 // Who may be picked and at what score, kept from pick to pick.
+#include "balancing/score_cache.hpp"
+
 #include <cstdint>
 #include <vector>
 
 #include <doctest/doctest.h>
 
 #include "balancing/stats/service_stats.hpp"
-#include "balancing/score_cache.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

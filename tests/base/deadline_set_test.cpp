@@ -1,6 +1,6 @@
-#include <doctest/doctest.h>
-
 #include "base/deadline_set.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 

@@ -1,10 +1,10 @@
+#include "base/did_you_mean.hpp"
+
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "base/did_you_mean.hpp"
 
 using namespace troupe;
 

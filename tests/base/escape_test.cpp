@@ -1,7 +1,7 @@
 // What another node wrote does nothing to a terminal, and forges no line of a log.
-#include <doctest/doctest.h>
-
 #include "base/escape.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 

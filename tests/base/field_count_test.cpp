@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/detail/base/field_count.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/base/field_count.hpp>
 
 // With linkage: clang takes the conversion to a type without it for one that is used and defined nowhere.
 namespace troupe::test {

@@ -1,7 +1,7 @@
 // Patterns of names.
-#include <doctest/doctest.h>
-
 #include "base/glob.hpp"
+
+#include <doctest/doctest.h>
 
 namespace troupe {
 

@@ -1,10 +1,10 @@
 // The JSON writer produces valid, printable JSON from any bytes.
+#include "base/json_writer.hpp"
+
 #include <string>
 #include <string_view>
 
 #include <doctest/doctest.h>
-
-#include "base/json_writer.hpp"
 
 using namespace troupe;
 

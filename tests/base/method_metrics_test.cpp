@@ -1,7 +1,7 @@
 // What is counted of calls, method by method.
-#include <doctest/doctest.h>
-
 #include "base/method_metrics.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 

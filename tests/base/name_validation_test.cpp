@@ -1,8 +1,8 @@
+#include "base/name_validation.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "base/name_validation.hpp"
 
 using namespace troupe;
 

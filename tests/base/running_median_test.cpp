@@ -1,8 +1,9 @@
 // A median of a stream, in two numbers.
+#include "base/running_median.hpp"
+
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "base/running_median.hpp"
 
 using namespace troupe;
 

@@ -1,7 +1,7 @@
 // Splitting URLs.
-#include <doctest/doctest.h>
-
 #include "base/url.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 

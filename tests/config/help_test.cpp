@@ -1,4 +1,6 @@
 // What people read about options: the page in framework/docs says what the lists say.
+#include "config/help.hpp"
+
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -7,7 +9,6 @@
 #include <doctest/doctest.h>
 
 #include "config/registry.hpp"
-#include "config/help.hpp"
 
 using namespace troupe;
 

@@ -8,8 +8,9 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
-#include "config/registry.hpp"
 #include <troupe/config/options.hpp>
+
+#include "config/registry.hpp"
 
 using namespace troupe;
 

@@ -1,5 +1,7 @@
 // Every option of a node arrives: by file and by command line, for the node and for one service. The lists
 // say which there are, so a new option is held to it as soon as it is listed.
+#include "config/registry.hpp"
+
 #include <cstdio>
 #include <fstream>
 #include <map>
@@ -9,7 +11,6 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
-#include "config/registry.hpp"
 #include <troupe/config/options.hpp>
 
 using namespace troupe;

@@ -8,8 +8,8 @@
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/wire/frame.hpp>
 
-#include "security/authorization/reference_authorization.hpp"
 #include "expect.hpp"
+#include "security/authorization/reference_authorization.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;

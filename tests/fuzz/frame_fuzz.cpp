@@ -12,18 +12,18 @@
 
 #include <capnp/any.h>
 
-#include <troupe/gossip.capnp.h>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
-#include <troupe/wire/frame.hpp>
-#include "membership/codec/gossip_codec.hpp"
-#include "wire/hello.hpp"
 #include <troupe/detail/wire/message.hpp>
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
-#include "wire/text.hpp"
+#include <troupe/gossip.capnp.h>
+#include <troupe/wire/frame.hpp>
 
 #include "expect.hpp"
+#include "membership/codec/gossip_codec.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
+#include "wire/text.hpp"
 
 namespace {
 
@@ -185,7 +185,8 @@ void look_at_frame(const wire::message& from) {
     case kind::load_answer:
       return look_at_load(from);
     case kind::item:
-      if (const auto said = wire::read_sync(from)) (void)membership::decode_sync(*said, membership::cluster_hash("fuzz"));
+      if (const auto said = wire::read_sync(from))
+        (void)membership::decode_sync(*said, membership::cluster_hash("fuzz"));
       if (const auto said = wire::read_item(from))
         look(said->of.value ^ said->content.targetSize().wordCount);
       return;

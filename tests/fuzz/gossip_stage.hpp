@@ -13,10 +13,9 @@
 #include <span>
 #include <utility>
 
-#include "membership/swim/swim.hpp"
-#include "membership/codec/gossip_codec.hpp"
-
 #include "expect.hpp"
+#include "membership/codec/gossip_codec.hpp"
+#include "membership/swim/swim.hpp"
 
 namespace troupe::fuzz {
 

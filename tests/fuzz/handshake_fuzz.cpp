@@ -8,9 +8,8 @@
 #include <span>
 #include <utility>
 
-#include "net/tls_transport_socket.hpp"
-
 #include "expect.hpp"
+#include "net/tls_transport_socket.hpp"
 
 namespace {
 

@@ -8,7 +8,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     stage.pass(millis);
     const auto packet = membership::decode_packet(bytes, fuzz::cluster());
     if (!packet) return;
-    const auto again = membership::decode_packet(membership::encode(*packet, fuzz::cluster()), fuzz::cluster());
+    const auto again =
+        membership::decode_packet(membership::encode(*packet, fuzz::cluster()), fuzz::cluster());
     fuzz::expect(again && again->updates == packet->updates, "what is accepted can be said again");
     stage.receive(*packet);
   });

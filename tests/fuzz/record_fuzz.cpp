@@ -1,8 +1,8 @@
 // Rows from a store. An actor's is read without checks once it has been accepted, by whatever schema.
-#include "virtual_actors/records.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "expect.hpp"
+#include "virtual_actors/records.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;

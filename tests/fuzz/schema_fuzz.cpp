@@ -12,16 +12,16 @@
 #include <capnp/message.h>
 
 #include <troupe/admin.capnp.h>
-#include "base/escape.hpp"
-#include "gateway/http/openapi.hpp"
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/reflection/json.hpp>
+
+#include "base/escape.hpp"
+#include "expect.hpp"
+#include "gateway/http/openapi.hpp"
 #include "reflection/json_document.hpp"
+#include "reflection/redaction.hpp"
 #include "reflection/schema_nodes.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/redaction.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
-
-#include "expect.hpp"
 
 namespace {
 

@@ -9,9 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "security/packet_aead.hpp"
-
 #include "expect.hpp"
+#include "security/packet_aead.hpp"
 
 namespace {
 

@@ -14,16 +14,16 @@
 #include <capnp/message.h>
 
 #include <troupe/call.capnp.h>
-#include "net/tls_transport_socket.hpp"
 #include <troupe/detail/wire/call.hpp>
-#include "wire/chunks.hpp"
-#include <troupe/wire/frame.hpp>
-#include "wire/hello.hpp"
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/wire/frame.hpp>
 
 #include "gossip_stage.hpp"
+#include "net/tls_transport_socket.hpp"
 #include "wire/chunk_offers.hpp"
+#include "wire/chunks.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace {
 
@@ -254,7 +254,8 @@ std::vector<membership::sync_message> spoken(neighbour& by, membership::sync_ses
 
 bytes exchange_bytes() {
   neighbour alone({});
-  return membership::encode(spoken(alone, membership::sync_session::side::initiator).front(), fuzz::cluster());
+  return membership::encode(spoken(alone, membership::sync_session::side::initiator).front(),
+                            fuzz::cluster());
 }
 
 void write_syncs(const seed_folder& to) {

@@ -1,5 +1,5 @@
-// The messages of a sync on a stream: membership::decode_sync, and membership::swim with what comes of them. The
-// node is asked, or, where the first piece says so, has dialled.
+// The messages of a sync on a stream: membership::decode_sync, and membership::swim with what comes of them.
+// The node is asked, or, where the first piece says so, has dialled.
 #include "gossip_stage.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -11,7 +11,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     stage.pass(millis);
     const auto message = membership::decode_sync(bytes, fuzz::cluster());
     if (!message) return;
-    const auto again = membership::decode_sync(membership::encode(*message, fuzz::cluster()), fuzz::cluster());
+    const auto again =
+        membership::decode_sync(membership::encode(*message, fuzz::cluster()), fuzz::cluster());
     fuzz::expect(again && *again == *message, "what is accepted can be said again");
     (void)stage.receive(*message);
   });

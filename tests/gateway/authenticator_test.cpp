@@ -11,13 +11,13 @@
 #include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include "security/certificate_authority.hpp"
 #include <troupe/gateway.capnp.h>
-#include "gateway/tokens.hpp"
 
-#include "gateway/http.hpp"
-#include "scratch_folder.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
+#include "gateway/tokens.hpp"
+#include "scratch_folder.hpp"
+#include "security/certificate_authority.hpp"
 
 using namespace troupe;
 

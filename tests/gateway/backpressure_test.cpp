@@ -9,8 +9,8 @@
 
 #include <troupe/gateway.capnp.h>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 
 using namespace troupe;
 

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "net/socket.hpp"
 
 class collector {

@@ -8,8 +8,8 @@
 
 #include <doctest/doctest.h>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

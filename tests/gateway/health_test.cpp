@@ -9,10 +9,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "gateway/readiness.hpp"
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
+#include "gateway/readiness.hpp"
 
 using namespace troupe;
 using lab::eventually;

@@ -7,8 +7,8 @@
 
 #include <doctest/doctest.h>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 
 using namespace troupe;
 

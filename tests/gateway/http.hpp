@@ -12,6 +12,7 @@
 #include <sys/time.h>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "net/socket.hpp"
 
 namespace http {

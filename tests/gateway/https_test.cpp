@@ -12,8 +12,8 @@
 #include <spdlog/sinks/ringbuffer_sink.h>
 #include <sys/socket.h>
 
-#include "security/certificates_fixture.hpp"
 #include "api/lab.hpp"
+#include "security/certificates_fixture.hpp"
 
 using namespace troupe;
 using test::test_certificate;

@@ -7,9 +7,9 @@
 #include <doctest/doctest.h>
 
 #include "gateway/connection_table.hpp"
+#include "gateway/inflight_tracker.hpp"
 #include "gateway/memory_budget.hpp"
 #include "gateway/stream_memory.hpp"
-#include "gateway/inflight_tracker.hpp"
 
 using namespace troupe;
 using namespace troupe::gateway;

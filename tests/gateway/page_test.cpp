@@ -6,8 +6,8 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 
 using namespace troupe;
 

@@ -8,9 +8,9 @@
 
 #include <troupe/admin.troupe.hpp>
 
+#include "api/lab.hpp"
 #include "desk.troupe.hpp"
 #include "gateway/http.hpp"
-#include "api/lab.hpp"
 #include "store.troupe.hpp"
 
 using namespace troupe;

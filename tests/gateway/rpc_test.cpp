@@ -13,8 +13,8 @@
 
 #include <troupe/gateway.capnp.h>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 #include "wire/aliasing.hpp"
 
 using namespace troupe;

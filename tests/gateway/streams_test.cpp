@@ -7,9 +7,9 @@
 
 #include <doctest/doctest.h>
 
+#include "api/lab.hpp"
 #include "desk.troupe.hpp"
 #include "gateway/http.hpp"
-#include "api/lab.hpp"
 #include "store.troupe.hpp"
 
 using namespace troupe;

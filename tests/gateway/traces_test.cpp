@@ -9,13 +9,12 @@
 
 #include <doctest/doctest.h>
 
-#include "telemetry/exporters/otlp.hpp"
-#include "telemetry/exporters/span_collector.hpp"
-
+#include "api/lab.hpp"
 #include "collector.hpp"
 #include "gateway/http.hpp"
 #include "scratch_folder.hpp"
-#include "api/lab.hpp"
+#include "telemetry/exporters/otlp.hpp"
+#include "telemetry/exporters/span_collector.hpp"
 
 using namespace troupe;
 

@@ -1,4 +1,6 @@
 // The gossip actor alone: where it looks for its seeds, and what becomes of it while it looks.
+#include "membership/gossip_actor.hpp"
+
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -11,10 +13,8 @@
 #include <doctest/doctest.h>
 #include <spdlog/logger.h>
 
-#include "runtime/clock.hpp"
-#include "membership/gossip_actor.hpp"
 #include "net/socket.hpp"
-
+#include "runtime/clock.hpp"
 #include "runtime/eventually.hpp"
 
 namespace {

@@ -1,3 +1,5 @@
+#include "membership/keyring_manager.hpp"
+
 #include <cstdlib>
 #include <functional>
 #include <memory>
@@ -11,8 +13,6 @@
 
 #include "runtime/actor_runtime.hpp"
 #include "security/keyring_file.hpp"
-#include "membership/keyring_manager.hpp"
-
 #include "security/keys_fixture.hpp"
 
 using namespace troupe;
@@ -55,9 +55,9 @@ TEST_CASE("a member writes its ring to its file when it changes, an observer doe
       });
       const auto order = [&](const std::string& text) {
         security::packet_aead from(cluster, security::draw_salt(), 1);
-        REQUIRE(
-            desk.obey(from.seal(*keys.primary(), security::content::order, security::recipient::of(shared.self),
-                                0, {reinterpret_cast<const std::byte*>(text.data()), text.size()})));
+        REQUIRE(desk.obey(from.seal(*keys.primary(), security::content::order,
+                                    security::recipient::of(shared.self), 0,
+                                    {reinterpret_cast<const std::byte*>(text.data()), text.size()})));
       };
       order("install " + key_of(2).to_text());
       order("use " + id_of(2));  // while the first change is being written

@@ -1,3 +1,5 @@
+#include "membership/seed_list.hpp"
+
 #include <deque>
 #include <functional>
 #include <mutex>
@@ -5,8 +7,6 @@
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/seed_list.hpp"
 
 #include "runtime/eventually.hpp"
 

@@ -1,8 +1,8 @@
+#include "net/connector.hpp"
+
 #include <vector>
 
-#include "net/connector.hpp"
 #include "net/listener.hpp"
-
 #include "net/loop_fixture.hpp"
 
 namespace troupe::net {

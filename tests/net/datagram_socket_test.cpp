@@ -1,9 +1,9 @@
+#include "net/datagram_socket.hpp"
+
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
-
-#include "net/datagram_socket.hpp"
 
 #include "net/loop_fixture.hpp"
 

@@ -1,3 +1,5 @@
+#include "net/listener.hpp"
+
 #include <atomic>
 #include <chrono>
 #include <thread>
@@ -6,8 +8,6 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include "net/listener.hpp"
 
 #include "net/loop_fixture.hpp"
 

@@ -15,11 +15,12 @@
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 
-#include "runtime/actor_runtime.hpp"
 #include <troupe/call.capnp.h>
-#include "net/connector.hpp"
+
 #include "net/connection.hpp"
+#include "net/connector.hpp"
 #include "net/socket.hpp"
+#include "runtime/actor_runtime.hpp"
 
 // In the room's namespace, as unistd.h has a function `link`.
 namespace troupe::net {
@@ -104,7 +105,7 @@ inline void make_item(capnp::MessageBuilder& message, std::size_t bytes, std::ui
 }
 
 inline connection::sent send_bytes(connection& to, std::size_t bytes, std::uint8_t mark,
-                             connection::when_full policy = connection::when_full::refuse) {
+                                   connection::when_full policy = connection::when_full::refuse) {
   capnp::MallocMessageBuilder message(static_cast<capnp::uint>(bytes / 8 + 16));
   make_item(message, bytes, mark);
   return to.send(message, policy);

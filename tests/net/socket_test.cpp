@@ -1,8 +1,8 @@
+#include "net/socket.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "net/socket.hpp"
 
 namespace troupe::net {
 

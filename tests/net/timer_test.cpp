@@ -1,9 +1,9 @@
-#include <vector>
-
-#include "runtime/clock.hpp"
 #include "net/timer.hpp"
 
+#include <vector>
+
 #include "net/loop_fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::net {
 

@@ -1,4 +1,6 @@
 // Links between nodes that have a key in common, and what those hear that have none.
+#include "net/tls.hpp"
+
 #include <ctime>
 #include <memory>
 #include <string>
@@ -7,13 +9,11 @@
 
 #include <unistd.h>
 
-#include "security/certificate_authority.hpp"
-#include "net/tls.hpp"
+#include "net/loop_fixture.hpp"
 #include "net/tls_transport_socket.hpp"
-
+#include "security/certificate_authority.hpp"
 #include "security/certificates_fixture.hpp"
 #include "security/keys_fixture.hpp"
-#include "net/loop_fixture.hpp"
 
 namespace troupe::net {
 
@@ -63,7 +63,7 @@ constexpr duration hour = std::chrono::hours(1);
 
 /// `begins_in`: seconds from now, and the usual five minutes before that.
 security::credentials issued(const std::string& root, const char* name, duration valid = hour,
-                           std::int64_t begins_in = 0) {
+                             std::int64_t begins_in = 0) {
   return security::parse_credentials(
              security::issue(root, {"shop", "node", name}, valid, std::time(nullptr) + begins_in).value())
       .value();
@@ -193,8 +193,9 @@ TEST_CASE("a link's proof ends with the first certificate of either chain that e
   const auto issuer = root.issue({.common_name = "issuer", .seconds = 600, .is_ca = true});
   const auto short_lived = issuer.issue({"URI:spiffe://shop/node/cart-1"});
   const auto direct = root.issue({.alt_names = "URI:spiffe://shop/node/cart-2", .seconds = 1800});
-  meeting of(security::parse_credentials(short_lived.key_pem + short_lived.pem + issuer.pem + root.pem).value(),
-             security::parse_credentials(direct.key_pem + direct.pem + root.pem).value());
+  meeting of(
+      security::parse_credentials(short_lived.key_pem + short_lived.pem + issuer.pem + root.pem).value(),
+      security::parse_credentials(direct.key_pem + direct.pem + root.pem).value());
   REQUIRE(of.opens());
   CHECK(of.where.on_loop([&] { return of.pair.b->proof_ends(); }) == security::end_of(*issuer.x509));
   CHECK(of.where.on_loop([&] { return of.pair.a->proof_ends(); }) == security::end_of(*issuer.x509));

@@ -1,5 +1,7 @@
-// That a link needs nothing of a connection but what transport_socket.hpp says: over one that gives and takes a
-// byte at a time, and over one that encrypts, after a handshake, and holds bytes of its own.
+// That a link needs nothing of a connection but what transport_socket.hpp says: over one that gives and takes
+// a byte at a time, and over one that encrypts, after a handshake, and holds bytes of its own.
+#include "net/transport_socket.hpp"
+
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -12,11 +14,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-#include "net/transport_socket.hpp"
-#include "net/tcp_transport_socket.hpp"
-
 #include "net/loop_fixture.hpp"
+#include "net/tcp_transport_socket.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::net {
 

@@ -1,10 +1,10 @@
 // The short way between nodes of one machine.
+#include "net/unix_socket.hpp"
+
 #include <array>
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
-
-#include "net/unix_socket.hpp"
 
 using namespace troupe;
 using namespace troupe::net;

@@ -17,12 +17,12 @@
 
 #include <troupe/admin.troupe.hpp>
 #include <troupe/gateway.capnp.h>
-#include "server/incoming_request.hpp"
 
 #include "gateway/http.hpp"
 #include "guard.troupe.hpp"
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
+#include "server/incoming_request.hpp"
 
 namespace troupe::authorization_test {
 

@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "membership/codec/gossip_codec.hpp"
 #include <troupe/detail/wire/stream.hpp>
 
-#include "security/certificates_fixture.hpp"
+#include "membership/codec/gossip_codec.hpp"
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
+#include "security/certificates_fixture.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

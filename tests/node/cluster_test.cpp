@@ -12,9 +12,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "balancing/replica_table.hpp"
 
 #include "api/lab.hpp"
+#include "balancing/replica_table.hpp"
 
 using namespace troupe;
 using lab::eventually;
@@ -377,7 +377,7 @@ class last_by_name final : public balancing::policy {
   ~last_by_name() override { gone_ = true; }
   std::string_view name() const override { return "last_by_name"; }
   balancing::preference pick(const balancing::candidates& among, const balancing::request&,
-                           random_source&) override {
+                             random_source&) override {
     const auto& everyone = among.everyone();
     return {*std::max_element(among.begin(), among.end(), [&](auto a, auto b) {
       return everyone.facts(a).name < everyone.facts(b).name;

@@ -8,10 +8,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/wire/features.hpp>
-#include "membership/codec/gossip_codec.hpp"
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/wire/features.hpp>
 
+#include "membership/codec/gossip_codec.hpp"
 #include "node/replica_double.hpp"
 #include "node/stranger_fixture.hpp"
 
@@ -188,7 +188,8 @@ TEST_CASE("a server without presence closes a link on a ping in a stream, and on
     if (features.has(feature::presence)) {
       const auto answer = peer.hear();
       REQUIRE(answer);
-      const auto pong = membership::decode_sync(wire::read_sync(*answer).value(), membership::cluster_hash("lab"));
+      const auto pong =
+          membership::decode_sync(wire::read_sync(*answer).value(), membership::cluster_hash("lab"));
       REQUIRE(pong);
       CHECK(pong->kind == membership::sync_kind::pong);
     } else {

@@ -9,9 +9,9 @@
 #include <poll.h>
 
 #include <troupe/base/random.hpp>
-#include "membership/codec/gossip_codec.hpp"
 #include <troupe/detail/wire/stream.hpp>
 
+#include "membership/codec/gossip_codec.hpp"
 #include "node/stranger_fixture.hpp"
 
 using namespace troupe;
@@ -376,7 +376,8 @@ TEST_CASE("UDP rubbish is counted and ignored") {
     random_source random(seed);
     bytes noise(random.below(1500));
     for (auto& byte : noise) byte = static_cast<std::byte>(random());
-    if (seed % 3 == 0) noise = membership::encode(membership::packet{}, membership::cluster_hash("elsewhere"));
+    if (seed % 3 == 0)
+      noise = membership::encode(membership::packet{}, membership::cluster_hash("elsewhere"));
     (void)::sendto(fd.get(), noise.data(), noise.size(), 0, to.get(), to.size);
     if (seed % 20 == 0) std::this_thread::sleep_for(1ms);
   }

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "forked.hpp"
 #include "api/lab.hpp"
+#include "forked.hpp"
 
 TEST_CASE("a node in static storage ends with its program") {
   const auto seen = troupe::test::end_of([] {

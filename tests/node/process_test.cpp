@@ -13,9 +13,9 @@
 
 #include <troupe/node/node.hpp>
 
+#include "api/lab.hpp"
 #include "forked.hpp"
 #include "no_new_threads.hpp"
-#include "api/lab.hpp"
 
 using namespace troupe;
 

@@ -7,12 +7,11 @@
 
 #include <doctest/doctest.h>
 
+#include "api/lab.hpp"
+#include "scratch_folder.hpp"
 #include "security/certificate_authority.hpp"
 #include "security/key.hpp"
 #include "security/private_file.hpp"
-
-#include "scratch_folder.hpp"
-#include "api/lab.hpp"
 
 namespace troupe::test {
 

@@ -13,9 +13,9 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "membership/codec/gossip_codec.hpp"
 #include <troupe/detail/wire/stream.hpp>
 
+#include "membership/codec/gossip_codec.hpp"
 #include "node/stranger_fixture.hpp"
 
 namespace troupe::test {
@@ -110,7 +110,8 @@ class replica_double {
         return other.send(reply.message());
       }
       case kind::item: {
-        const auto sync = membership::decode_sync(wire::read_sync(what).value(), membership::cluster_hash("lab"));
+        const auto sync =
+            membership::decode_sync(wire::read_sync(what).value(), membership::cluster_hash("lab"));
         presence_pings += sync && sync->kind == membership::sync_kind::ping ? 1 : 0;
         return;
       }

@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include <troupe/node/node.hpp>
-#include "node/systemd_notifier.hpp"
 
-#include "forked.hpp"
 #include "api/lab.hpp"
+#include "forked.hpp"
+#include "node/systemd_notifier.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

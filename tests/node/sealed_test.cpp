@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "security/keyring_file.hpp"
-#include "security/packet_aead.hpp"
 
 #include "api/lab.hpp"
+#include "security/keyring_file.hpp"
+#include "security/packet_aead.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -90,8 +90,9 @@ struct sealed_trio {
   /// As `troupe keys` gives it. The code that came back.
   code order(const node& to, const security::keyring& with, const std::string& text) const {
     security::packet_aead seal(to.cluster(), security::draw_salt(), 1);
-    const auto sealed = seal.seal(*with.primary(), security::content::order, security::recipient::of(to.self()),
-                                  0, {reinterpret_cast<const std::byte*>(text.data()), text.size()});
+    const auto sealed =
+        seal.seal(*with.primary(), security::content::order, security::recipient::of(to.self()), 0,
+                  {reinterpret_cast<const std::byte*>(text.data()), text.size()});
     const auto done =
         nodes[0]
             ->client<admin::Admin>()

@@ -20,19 +20,19 @@
 #include <sys/socket.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "security/credentials.hpp"
-#include "security/keyring.hpp"
-#include "node/keyring_loader.hpp"
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "api/lab.hpp"
 #include "net/socket.hpp"
 #include "net/tcp_transport_socket.hpp"
 #include "net/tls.hpp"
-#include <troupe/detail/wire/call.hpp>
-#include <troupe/wire/frame.hpp>
-#include "wire/hello.hpp"
-#include <troupe/detail/wire/message.hpp>
+#include "node/keyring_loader.hpp"
+#include "security/credentials.hpp"
+#include "security/keyring.hpp"
 #include "wire/control_frames.hpp"
-
-#include "api/lab.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::test {
 

@@ -9,11 +9,10 @@
 
 #include <doctest/doctest.h>
 
-#include "security/cipher.hpp"
-#include "security/key.hpp"
-
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
+#include "security/cipher.hpp"
+#include "security/key.hpp"
 
 using namespace troupe;
 using test::fortress;

@@ -13,9 +13,9 @@
 #include <troupe/admin.capnp.h>
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/reflection/json.hpp>
-#include "reflection/schema_nodes.hpp"
 
 #include "desk.capnp.h"
+#include "reflection/schema_nodes.hpp"
 
 namespace described {
 

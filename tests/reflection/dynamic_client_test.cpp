@@ -9,9 +9,9 @@
 
 #include <doctest/doctest.h>
 
+#include "api/lab.hpp"
 #include "desk.troupe.hpp"
 #include "reflection/described.hpp"
-#include "api/lab.hpp"
 
 using namespace troupe;
 using lab::eventually;

@@ -1,11 +1,11 @@
 // An interface as a program without generated code knows it: from its schema alone.
 #include <doctest/doctest.h>
 
-#include "reflection/schema_text.hpp"
 #include <troupe/affinity.hpp>
 
 #include "desk.capnp.h"
 #include "reflection/described.hpp"
+#include "reflection/schema_text.hpp"
 
 using namespace troupe;
 

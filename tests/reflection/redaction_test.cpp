@@ -1,10 +1,10 @@
 // What is secret is in no byte of a copy.
+#include "reflection/redaction.hpp"
+
 #include <string>
 
 #include <capnp/serialize.h>
 #include <doctest/doctest.h>
-
-#include "reflection/redaction.hpp"
 
 #include "vault.hpp"
 

@@ -9,12 +9,11 @@
 #include <doctest/doctest.h>
 
 #include "base/escape.hpp"
+#include "desk.capnp.h"
+#include "reflection/described.hpp"
 #include "reflection/json_document.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
-
-#include "desk.capnp.h"
-#include "reflection/described.hpp"
 
 using namespace troupe;
 

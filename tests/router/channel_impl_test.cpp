@@ -1,4 +1,6 @@
 // The door to the router, from both sides: when calls are due, and what becomes of them once it is closed.
+#include "router/channel_impl.hpp"
+
 #include <memory>
 #include <optional>
 #include <thread>
@@ -9,7 +11,6 @@
 #include <doctest/doctest.h>
 
 #include "runtime/clock.hpp"
-#include "router/channel_impl.hpp"
 #include "wire/control_frames.hpp"
 
 namespace {

@@ -1,4 +1,6 @@
 // The links that a node makes, against a replica that says what a test has it say; time is the test's own.
+#include "router/connection_pool.hpp"
+
 #include <memory>
 #include <set>
 #include <span>
@@ -9,17 +11,16 @@
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 
-#include "runtime/clock.hpp"
-#include "router/connection_pool.hpp"
-#include "net/listener.hpp"
 #include <troupe/detail/wire/call.hpp>
-#include "wire/chunks.hpp"
-#include "wire/hello.hpp"
-#include "wire/control_frames.hpp"
 
-#include "runtime/environment_fixture.hpp"
+#include "net/listener.hpp"
 #include "net/loop_fixture.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/environment_fixture.hpp"
 #include "wire/chunk_offers.hpp"
+#include "wire/chunks.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::router {
 
@@ -27,9 +28,7 @@ using router::node_status;
 
 /// What the router would be told.
 struct router_witness : connection_pool::listener, connection_pool::attempt_owner {
-  void on_node_change(const router::node_view& now_known, time_point) override {
-    views.push_back(now_known);
-  }
+  void on_node_change(const router::node_view& now_known, time_point) override { views.push_back(now_known); }
   void on_link_up(node_id to, wire::feature_set agreed, time_point) override { up.emplace_back(to, agreed); }
   void on_link_down(node_id, const std::string& why, time_point) override { down.push_back(why); }
   void on_congestion(node_id, net::connection::owner::congestion, time_point) override {}

@@ -1,4 +1,6 @@
 // The streams that a node reads: what comes of them, from whom, and how they end.
+#include "router/open_streams.hpp"
+
 #include <map>
 #include <memory>
 #include <string>
@@ -8,7 +10,6 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "router/open_streams.hpp"
 #include <troupe/detail/router/outgoing_call.hpp>
 #include <troupe/detail/wire/stream.hpp>
 

@@ -1,9 +1,9 @@
 // The table of annotations: what each reads, shows and spells.
+#include "rpc/annotation_table.hpp"
+
 #include <set>
 
 #include <doctest/doctest.h>
-
-#include "rpc/annotation_table.hpp"
 
 using namespace troupe;
 using namespace troupe::rpc;

@@ -1,7 +1,7 @@
 // Who waits for a call, as its request names them.
-#include <doctest/doctest.h>
-
 #include "rpc/call_chain.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe::rpc;
 

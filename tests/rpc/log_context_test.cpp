@@ -1,7 +1,7 @@
 // Whom a line of a log is from, in the name of its logger.
-#include <doctest/doctest.h>
-
 #include "rpc/log_context.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe::rpc;
 

@@ -1,4 +1,6 @@
 // Commands to an actor, from whatever thread.
+#include "runtime/pinned_actor.hpp"
+
 #include <atomic>
 #include <memory>
 #include <new>
@@ -8,13 +10,11 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/clock.hpp"
-#include "runtime/actor_runtime.hpp"
-#include "net/timer.hpp"
-
 #include "eventually.hpp"
 #include "forked.hpp"
+#include "net/timer.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

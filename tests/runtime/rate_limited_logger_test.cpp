@@ -1,11 +1,11 @@
+#include "runtime/rate_limited_logger.hpp"
+
 #include <chrono>
 #include <memory>
 #include <sstream>
 
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ostream_sink.h>
-
-#include "runtime/rate_limited_logger.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

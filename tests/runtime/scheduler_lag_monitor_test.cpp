@@ -1,4 +1,6 @@
 // How long work waits for workers.
+#include "runtime/scheduler_lag_monitor.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <future>
@@ -8,13 +10,11 @@
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <doctest/doctest.h>
 
-#include "runtime/pinned_actor.hpp"
+#include "eventually.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/dedicated_thread.hpp"
-#include "runtime/actor_runtime.hpp"
-#include "runtime/scheduler_lag_monitor.hpp"
-
-#include "eventually.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace {
 

@@ -8,13 +8,12 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/actor_runtime.hpp"
-#include "os/thread.hpp"
-#include "os/thread_pool.hpp"
-
 #include "eventually.hpp"
 #include "forked.hpp"
 #include "no_new_threads.hpp"
+#include "os/thread.hpp"
+#include "os/thread_pool.hpp"
+#include "runtime/actor_runtime.hpp"
 
 using namespace troupe;
 using test::eventually;

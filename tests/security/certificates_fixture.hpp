@@ -10,9 +10,8 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "security/credentials.hpp"
-
 #include "scratch_folder.hpp"
+#include "security/credentials.hpp"
 
 namespace troupe::test {
 

@@ -1,4 +1,6 @@
 // What a certificate authority gives out, and how it is read.
+#include "security/credentials.hpp"
+
 #include <ctime>
 #include <filesystem>
 #include <string>
@@ -6,10 +8,8 @@
 #include <doctest/doctest.h>
 
 #include "security/certificate_authority.hpp"
-#include "security/credentials.hpp"
-#include "security/private_file.hpp"
-
 #include "security/certificates_fixture.hpp"
+#include "security/private_file.hpp"
 
 namespace troupe::security {
 

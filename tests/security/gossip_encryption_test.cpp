@@ -152,8 +152,9 @@ TEST_CASE("orders are taken from whoever has a held key, and from nobody else") 
   const std::string text = "install " + key_of(4).to_text();
   const auto with = ring_of({2});
   auto& first = *all.peers.at(0);
-  const auto sealed = seal.seal(*with.primary(), security::content::order, security::recipient::of(first.self), 0,
-                                {reinterpret_cast<const std::byte*>(text.data()), text.size()});
+  const auto sealed =
+      seal.seal(*with.primary(), security::content::order, security::recipient::of(first.self), 0,
+                {reinterpret_cast<const std::byte*>(text.data()), text.size()});
   CHECK_FALSE(all.peers.at(1)->seal->obey(sealed, today));
   CHECK(first.seal->obey(sealed, today));
   const auto again = first.seal->obey(sealed, today);

@@ -1,8 +1,8 @@
+#include "security/keyring_command.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "security/keyring_command.hpp"
 
 #include "security/keys_fixture.hpp"
 

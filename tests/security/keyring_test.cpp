@@ -1,4 +1,6 @@
 // The ring: its life, its merges, its text, its file.
+#include "security/keyring.hpp"
+
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -11,9 +13,8 @@
 #include <unistd.h>
 
 #include <troupe/base/random.hpp>
-#include "security/keyring.hpp"
-#include "security/keyring_file.hpp"
 
+#include "security/keyring_file.hpp"
 #include "security/keys_fixture.hpp"
 
 using namespace troupe;

@@ -1,4 +1,6 @@
 // Sealed messages: what opens, and everything that must not.
+#include "security/packet_aead.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -9,7 +11,6 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "security/packet_aead.hpp"
 
 #include "security/keys_fixture.hpp"
 

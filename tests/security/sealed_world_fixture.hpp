@@ -15,10 +15,9 @@
 
 #include <doctest/doctest.h>
 
-#include "security/gossip_encryption.hpp"
-#include "membership/swim/swim.hpp"
 #include "membership/codec/gossip_codec.hpp"
-
+#include "membership/swim/swim.hpp"
+#include "security/gossip_encryption.hpp"
 #include "security/keys_fixture.hpp"
 
 namespace troupe::test {
@@ -33,12 +32,13 @@ inline endpoint address_of(std::size_t node) {
 }
 
 struct peer {
-  peer(std::size_t number, std::uint64_t life, security::keyring keys, time_point now, std::string of = cluster)
+  peer(std::size_t number, std::uint64_t life, security::keyring keys, time_point now,
+       std::string of = cluster)
       : self{{number + 1}, {life}}, address(address_of(number)), cluster_name(std::move(of)) {
     const auto options = membership::options::local();
     const auto name = "n" + std::to_string(number);
-    seal =
-        std::make_unique<gossip_encryption>(self, name, cluster_name, std::move(keys), options.members_max, told);
+    seal = std::make_unique<gossip_encryption>(self, name, cluster_name, std::move(keys), options.members_max,
+                                               told);
     core = std::make_unique<membership::swim>(options, self, name, address, number + 1, now);
   }
 
@@ -177,8 +177,8 @@ class world {
     security::packet_aead seal(cluster, security::draw_salt(), 1);
     const auto* const first = reinterpret_cast<const std::byte*>(text.data());
     auto& to = *peers.at(number);
-    return to.seal->obey(seal.seal(*keys.primary(), security::content::order, security::recipient::of(to.self),
-                                   keys.digest(), {first, text.size()}),
+    return to.seal->obey(seal.seal(*keys.primary(), security::content::order,
+                                   security::recipient::of(to.self), keys.digest(), {first, text.size()}),
                          today);
   }
 
@@ -222,7 +222,8 @@ class world {
       for (const auto& one : wanted.packets) {
         CHECK(one.what.receiver.node);
         send(of, one.to,
-             of.seal->seal(membership::encode(one.what, membership::cluster_hash(cluster)), one.what.receiver));
+             of.seal->seal(membership::encode(one.what, membership::cluster_hash(cluster)),
+                           one.what.receiver));
       }
       for (const auto& with : wanted.syncs) sync(of, with);
     }

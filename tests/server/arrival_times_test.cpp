@@ -1,10 +1,10 @@
 // How old the requests are that a busy server reads at once.
+#include "server/arrival_times.hpp"
+
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "server/arrival_times.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

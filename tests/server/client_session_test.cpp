@@ -1,9 +1,9 @@
 // Who sends requests, and what becomes of them when it has gone.
+#include "server/client_session.hpp"
+
 #include <doctest/doctest.h>
 
-#include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
-
 #include "server/request_fixture.hpp"
 
 using namespace troupe;

@@ -1,9 +1,10 @@
 // The server's record of a service, and what the outside sees of it.
+#include "server/hosted_service.hpp"
+
 #include <caf/event_based_actor.hpp>
 #include <doctest/doctest.h>
 
 #include "runtime/actor_runtime.hpp"
-#include "server/hosted_service.hpp"
 
 using namespace troupe;
 using namespace troupe::server;

@@ -1,13 +1,13 @@
 // One request on its way: what it asks, how it ended, and that it always comes back.
+#include "server/incoming_request.hpp"
+
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "server/incoming_request.hpp"
 #include "server/outbox.hpp"
-
 #include "server/request_fixture.hpp"
 
 namespace {

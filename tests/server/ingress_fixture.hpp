@@ -12,22 +12,22 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/clock.hpp"
-#include "server/ingress.hpp"
 #include <troupe/detail/wire/call.hpp>
-#include "wire/hello.hpp"
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
 
-#include "runtime/environment_fixture.hpp"
-#include "server/request_fixture.hpp"
 #include "net/loop_fixture.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/environment_fixture.hpp"
+#include "server/ingress.hpp"
+#include "server/request_fixture.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::server::test {
 
 using bytes = std::vector<std::byte>;
-using wire::frame_kind;
 using wire::control_frame_builder;
+using wire::frame_kind;
 
 inline constexpr auto service_name = "test.Echo";
 

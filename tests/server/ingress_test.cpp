@@ -156,7 +156,9 @@ TEST_CASE("a load query is answered for a service that serves, and says what of 
 TEST_CASE("a load query gets no answer where there is nothing to say") {
   ingress_fixture it;
   auto& shop = it.join();
-  SUBCASE("the service has not begun") { it.say(shop, control_frame_builder(wire::load_query{service_name})); }
+  SUBCASE("the service has not begun") {
+    it.say(shop, control_frame_builder(wire::load_query{service_name}));
+  }
   SUBCASE("the service is not here") { it.say(shop, control_frame_builder(wire::load_query{"test.Other"})); }
   it.sync_with(shop);
   CHECK(it.counted("load_queries") == 1);

@@ -1,12 +1,12 @@
 // Where answers go: at once on the server's thread, through its inbox from others.
+#include "server/outbox.hpp"
+
 #include <memory>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "server/outbox.hpp"
 
 #include "request_fixture.hpp"
 

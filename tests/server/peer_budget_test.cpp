@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "server/caller_metrics.hpp"
 #include "server/backpressure_queue.hpp"
+#include "server/caller_metrics.hpp"
 #include "server/peer_table.hpp"
 
 using namespace troupe;

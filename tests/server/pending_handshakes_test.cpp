@@ -1,7 +1,7 @@
 // Who gives way where too many strangers are connected.
-#include <doctest/doctest.h>
-
 #include "server/pending_handshakes.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using troupe::server::pending_handshakes;

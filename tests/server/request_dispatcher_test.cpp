@@ -1,4 +1,6 @@
 // The way of a request through the server, from its caller to its service's queue and back, without links.
+#include "server/request_dispatcher.hpp"
+
 #include <memory>
 #include <string>
 #include <utility>
@@ -7,12 +9,10 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/clock.hpp"
 #include "runtime/actor_runtime.hpp"
-#include "runtime/node_context.hpp"
-#include "server/request_dispatcher.hpp"
-
+#include "runtime/clock.hpp"
 #include "runtime/environment_fixture.hpp"
+#include "runtime/node_context.hpp"
 #include "server/request_fixture.hpp"
 #include "wire/aliasing.hpp"
 
@@ -39,7 +39,9 @@ struct dispatcher_fixture {
   }
   ~dispatcher_fixture() { take(); }  // what is left is handed back while there is a dispatcher
 
-  void send(const request_text& what = {}) { dispatcher.on_request(arrives(what, runtime::now()), local, &echo); }
+  void send(const request_text& what = {}) {
+    dispatcher.on_request(arrives(what, runtime::now()), local, &echo);
+  }
   /// What waits in the service's queue.
   std::vector<request_ptr> take() {
     std::vector<runtime::run_queue::item> items;
@@ -63,10 +65,11 @@ struct dispatcher_fixture {
   int left_in_drain = 0;
   hosted_service echo;
   client_session local;
-  request_dispatcher dispatcher{shared,
-                    {},
-                    {.local_answer = [this](wire::frame answer) { answers.push_back(std::move(answer)); },
-                     .wake_by = [this](time_point at) { woken = at; }}};
+  request_dispatcher dispatcher{
+      shared,
+      {},
+      {.local_answer = [this](wire::frame answer) { answers.push_back(std::move(answer)); },
+       .wake_by = [this](time_point at) { woken = at; }}};
   std::unique_ptr<wire::message> message;
 };
 
@@ -317,8 +320,9 @@ TEST_CASE("a request with aliased pointers fails before any handler sees it") {
   capnp::MallocMessageBuilder message(8192);
   wire::test::fill_aliased(message.initRoot<wire::idl::Frame>().initRequest().getParams());
   const auto now = runtime::now();
-  it.dispatcher.on_request(std::make_unique<incoming_request>(wire::copy_to_frame(message), wire::frame_limits{}, now),
-               it.local, &it.echo);
+  it.dispatcher.on_request(
+      std::make_unique<incoming_request>(wire::copy_to_frame(message), wire::frame_limits{}, now), it.local,
+      &it.echo);
   CHECK(it.take().empty());
   CHECK(it.answer().getFailure().getCode() == static_cast<std::uint16_t>(code::invalid_argument));
 }

@@ -8,10 +8,11 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/time.hpp>
-#include <troupe/rpc/criticality.hpp>
-#include "server/incoming_request.hpp"
 #include <troupe/detail/wire/call.hpp>
+#include <troupe/rpc/criticality.hpp>
 #include <troupe/wire/frame.hpp>
+
+#include "server/incoming_request.hpp"
 
 namespace troupe::server::test {
 

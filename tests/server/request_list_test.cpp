@@ -1,11 +1,11 @@
 // A caller's requests that are under way.
+#include "server/request_list.hpp"
+
 #include <cstdint>
 #include <memory>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "server/request_list.hpp"
 
 #include "server/request_fixture.hpp"
 

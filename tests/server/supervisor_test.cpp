@@ -1,5 +1,7 @@
 // The services of a node, with real actors: how they start, what is said of those that cannot, and when one
 // that has died is started again. When that is due is the test's own time.
+#include "server/supervisor.hpp"
+
 #include <future>
 #include <memory>
 #include <optional>
@@ -13,11 +15,9 @@
 #include <caf/actor_config.hpp>
 #include <doctest/doctest.h>
 
-#include "runtime/clock.hpp"
-#include "server/supervisor.hpp"
-
-#include "runtime/environment_fixture.hpp"
 #include "net/loop_fixture.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/environment_fixture.hpp"
 
 namespace {
 

@@ -1,11 +1,11 @@
-// The invariant checker of simulated clusters: each rule is broken by what breaks it, and by nothing else; first told
-// by hand, then on whole clusters with a forger on the wire.
+// The invariant checker of simulated clusters: each rule is broken by what breaks it, and by nothing else;
+// first told by hand, then on whole clusters with a forger on the wire.
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <simulator/membership/cluster.hpp>
-#include <simulator/membership/trial.hpp>
 #include <simulator/membership/invariant_checker.hpp>
+#include <simulator/membership/trial.hpp>
 #include <string>
 #include <utility>
 
@@ -45,7 +45,8 @@ struct hearing {
     made.subject.state = as;
     return made;
   }
-  void hear(const membership::event& what, invariant_checker::arrival how = invariant_checker::arrival::first) {
+  void hear(const membership::event& what,
+            invariant_checker::arrival how = invariant_checker::arrival::first) {
     judge.observe(0, what, how, why, at);
     at += 1s;
   }

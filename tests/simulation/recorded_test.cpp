@@ -21,7 +21,7 @@ recorded_traffic recorded_in_turn(double slower) {
 
 std::string advice_on(const recorded_traffic& recorded) {
   auto came = run_comparison({scenario_of(recorded, 1).value()},
-                              {.policies = {"troupe:round_robin", "troupe:dynamic_score"}, .seeds = {1}});
+                             {.policies = {"troupe:round_robin", "troupe:dynamic_score"}, .seeds = {1}});
   rank(came->front());
   return advice(came->front(), recorded.policy);
 }

@@ -14,8 +14,9 @@
 
 #include <doctest/doctest.h>
 
-#include "admission/service_time_estimator.hpp"
 #include <troupe/base/random.hpp>
+
+#include "admission/service_time_estimator.hpp"
 #include "router/core/router_core.hpp"
 
 namespace {

@@ -1,9 +1,9 @@
 // Which streams move, and when. Time is virtual.
+#include "streaming/rebalancer.hpp"
+
 #include <cstdint>
 
 #include <doctest/doctest.h>
-
-#include "streaming/rebalancer.hpp"
 
 using namespace troupe;
 using streaming::rebalancer;

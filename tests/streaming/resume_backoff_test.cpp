@@ -1,7 +1,7 @@
 // When a stream is asked for again.
-#include <doctest/doctest.h>
-
 #include "streaming/resume_backoff.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using streaming::resume_backoff;

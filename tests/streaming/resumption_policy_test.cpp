@@ -1,9 +1,9 @@
 // When a stream is resumed, and when it fails. Time is virtual.
+#include "streaming/resumption_policy.hpp"
+
 #include <string_view>
 
 #include <doctest/doctest.h>
-
-#include "streaming/resumption_policy.hpp"
 
 using namespace troupe;
 using streaming::upload_state;

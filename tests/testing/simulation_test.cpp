@@ -5,7 +5,6 @@
 #include <doctest/doctest.h>
 
 #include "runtime/clock.hpp"
-
 #include "testing/shop_fixture.hpp"
 #include "virtual_actors/cell.hpp"
 

@@ -7,11 +7,11 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "node/ask_actor.hpp"
 #include <troupe/troupe.hpp>
 
-#include "runtime/eventually.hpp"
 #include "cell.hpp"
+#include "node/ask_actor.hpp"
+#include "runtime/eventually.hpp"
 #include "scratch_folder.hpp"
 
 namespace {

@@ -80,7 +80,8 @@ class random_schedule {
     for (; time > 0s; time -= 10ms) {
       const auto pair = (gossiped_ += 27) % (nodes * nodes), who = pair / nodes, of = pair % nodes;
       const auto& other = world_.machines[of];
-      const bool is_heard = other.manager && world_.now >= other.frozen_until && is_[who].side == is_[of].side;
+      const bool is_heard =
+          other.manager && world_.now >= other.frozen_until && is_[who].side == is_[of].side;
       const auto silent = is_[of].has_left              ? presence::left
                           : world_.random.below(2) == 0 ? presence::suspect
                                                         : presence::dead;

@@ -85,8 +85,8 @@ void world_fixture::start(machine& it) {
   it.turns = std::make_shared<runtime::run_queue>();
   it.turns->items().open([this, &it] { after(1us, [this, &it] { run_turns(it); }); });
   const runtime::run_queue::scope here(it.turns);
-  virtual_actors::runtime_context in{service, it.id, actors_, settings_, std::make_shared<far_store>(*this, it),
-                             shards};
+  virtual_actors::runtime_context in{
+      service, it.id, actors_, settings_, std::make_shared<far_store>(*this, it), shards};
   in.cluster = cluster;
   in.now = [this, &it] { return clock_of(it); };
   in.wall = [this, &it] { return to_micros(clock_of(it).time_since_epoch() + 1000h + it.wall_ahead); };
@@ -96,8 +96,8 @@ void world_fixture::start(machine& it) {
   };
   in.ask_view = [&it](const auto& told) { told(it.seen); };
   in.complain = [this](const std::string& what) { complaints.push_back(what); };
-  it.manager =
-      std::make_unique<virtual_actors::activation_manager>(in, [&it](const auto& counted) { it.counted = counted; });
+  it.manager = std::make_unique<virtual_actors::activation_manager>(
+      in, [&it](const auto& counted) { it.counted = counted; });
 }
 
 void world_fixture::start_all() {

@@ -1,5 +1,5 @@
-// Real activation managers in virtual time. Each has its own clocks, its own view, and its own way to one store, on which
-// questions and answers are late, overtake each other, or are lost.
+// Real activation managers in virtual time. Each has its own clocks, its own view, and its own way to one
+// store, on which questions and answers are late, overtake each other, or are lost.
 #pragma once
 
 #include <functional>
@@ -10,9 +10,9 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include "virtual_actors/activation_manager.hpp"
 
 #include "cell.hpp"
+#include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::test {
 

@@ -1,4 +1,6 @@
 // Annotations in a schema become values: the one reader of them.
+#include "wire/annotations.hpp"
+
 #include <cstdint>
 #include <fstream>
 #include <map>
@@ -9,8 +11,8 @@
 #include <doctest/doctest.h>
 
 #include <troupe/annotations.capnp.h>
+
 #include "rpc/annotation_table.hpp"
-#include "wire/annotations.hpp"
 
 using namespace troupe;
 using namespace troupe::wire;

@@ -13,11 +13,11 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/detail/wire/call.hpp>
-#include "wire/hello.hpp"
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
 
 #include "frames.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace {
 

@@ -1,4 +1,6 @@
 // Long messages in pieces: whatever their order and their segments, the same messages come together.
+#include "wire/chunks.hpp"
+
 #include <algorithm>
 #include <cstring>
 #include <map>
@@ -13,10 +15,9 @@
 #include <troupe/base/random.hpp>
 #include <troupe/call.capnp.h>
 #include <troupe/detail/wire/call.hpp>
-#include "wire/chunks.hpp"
-#include <troupe/wire/frame.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/wire/frame.hpp>
 
 #include "wire/chunk_offers.hpp"
 

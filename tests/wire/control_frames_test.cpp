@@ -1,9 +1,9 @@
 // The short frames beside calls arrive as they were said.
+#include "wire/control_frames.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "wire/control_frames.hpp"
 
 #include "frames.hpp"
 

@@ -13,6 +13,7 @@
 #include <troupe/call.capnp.h>
 #include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/wire/frame.hpp>
+
 #include "wire/receive_buffer.hpp"
 
 using namespace troupe;

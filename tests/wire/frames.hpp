@@ -10,8 +10,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/call.capnp.h>
-#include <troupe/wire/frame.hpp>
 #include <troupe/detail/wire/message.hpp>
+#include <troupe/wire/frame.hpp>
+
 #include "wire/control_frame_builder.hpp"
 
 namespace troupe::wire::test {

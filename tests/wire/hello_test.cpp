@@ -1,10 +1,10 @@
 // Introductions: what is said is what is read, whatever strangers say has bounds, and what two sides agree
 // on.
+#include "wire/hello.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "wire/hello.hpp"
 
 #include "frames.hpp"
 

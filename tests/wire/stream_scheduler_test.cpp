@@ -1,4 +1,6 @@
 // What streams send on one link: each in its order, all of them in turn, long items among short ones.
+#include "wire/stream_scheduler.hpp"
+
 #include <algorithm>
 #include <cstring>
 #include <map>
@@ -9,7 +11,6 @@
 #include <troupe/base/random.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/stream.hpp>
-#include "wire/stream_scheduler.hpp"
 
 #include "wire/chunk_offers.hpp"
 

@@ -9,6 +9,7 @@
 #include <malloc.h>
 
 #include <troupe/balancing/policy.hpp>
+
 #include "balancing/replica_set.hpp"
 #include "router/core/router_core.hpp"
 

@@ -6,16 +6,16 @@
 #include <set>
 #include <utility>
 
-#include "security/authorization/authorization_policy.hpp"
 #include <troupe/balancing/policy.hpp>
-#include "base/name_validation.hpp"
-#include "rpc/annotation_table.hpp"
-#include "wire/affinity_key.hpp"
-#include "wire/annotations.hpp"
 
+#include "base/name_validation.hpp"
 #include "capabilities.hpp"
 #include "names.hpp"
+#include "rpc/annotation_table.hpp"
+#include "security/authorization/authorization_policy.hpp"
 #include "types.hpp"
+#include "wire/affinity_key.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::capnpc {
 

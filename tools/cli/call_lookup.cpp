@@ -4,11 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "wire/text.hpp"
-
 #include "admin_json.hpp"
 #include "call_tree.hpp"
 #include "output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

@@ -8,12 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "wire/text.hpp"
-
 #include "admin_json.hpp"
-#include "fan_out.hpp"
 #include "connection.hpp"
+#include "fan_out.hpp"
 #include "output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

@@ -3,9 +3,9 @@
 #include <wordexp.h>
 
 #include "command.hpp"
-#include "usage_error.hpp"
 #include "parameters.hpp"
 #include "simulator/scenario_reader.hpp"
+#include "usage_error.hpp"
 
 namespace troupe::command {
 

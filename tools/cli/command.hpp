@@ -19,7 +19,7 @@ namespace troupe::command {
 enum exit_code : int {
   done = 0,
   failed = 1,         // what was asked for failed: a call's error, too
-  usage_error = 2,        // the command line makes no sense
+  usage_error = 2,    // the command line makes no sense
   nothing_there = 3,  // no cluster is up, no such node, group or service
   not_started = 4,    // a cluster could not be started
 };

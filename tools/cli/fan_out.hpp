@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/escape.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/membership/swim/member.hpp>
 
+#include "base/escape.hpp"
 #include "command.hpp"
 
 namespace troupe::command {

@@ -7,12 +7,11 @@
 #include <optional>
 #include <thread>
 
-#include "security/keyring_file.hpp"
-#include "security/packet_aead.hpp"
-
 #include "connection.hpp"
 #include "node_keys.hpp"
 #include "output.hpp"
+#include "security/keyring_file.hpp"
+#include "security/packet_aead.hpp"
 
 namespace troupe::command {
 
@@ -102,8 +101,8 @@ void follow(const std::string& file, security::keyring keys, const key_options& 
   else if (wanted.action == "use")
     (void)keys.use(*id);
   else
-    (void)keys.retire(*id, wanted.compromised ? security::retirement::compromised : security::retirement::routine,
-                      now);
+    (void)keys.retire(
+        *id, wanted.compromised ? security::retirement::compromised : security::retirement::routine, now);
   (void)take(security::write_ring_file(file, keys));
 }
 

@@ -47,7 +47,8 @@ simulator::curve times_by_nines(const std::string& name, const traffic::histogra
 
 CLI::Option* add_load_options(CLI::App* command, load_options& into) {
   using texts = std::vector<std::string>;
-  auto* const closed = command->add_option("--in-flight", into.in_flight,
+  auto* const closed = command
+                           ->add_option("--in-flight", into.in_flight,
                                         "a closed loop: so many at once, the next when one ends")
                            ->check(CLI::Range(1u, load_in_flight_max));
   command->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
@@ -56,11 +57,13 @@ CLI::Option* add_load_options(CLI::App* command, load_options& into) {
   const auto expect = [&into](const texts& all) {
     for (const auto& each : all) into.expected.push_back(take(traffic::parse_threshold(each), usage_error));
   };
-  command->add_option_function<texts>("--expect", expect, "or the exit code is 1: p99=2ms,errors=0.1%,rate=5000")
+  command
+      ->add_option_function<texts>("--expect", expect, "or the exit code is 1: p99=2ms,errors=0.1%,rate=5000")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME=LIMIT");
-  command->add_option("--picture", into.chart_file, "draws the times of each replica, as SVG")->type_name("FILE");
+  command->add_option("--picture", into.chart_file, "draws the times of each replica, as SVG")
+      ->type_name("FILE");
   return closed;
 }
 

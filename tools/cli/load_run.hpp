@@ -9,8 +9,8 @@
 
 #include "connection.hpp"
 #include "traffic/load_driver.hpp"
-#include "traffic/thresholds.hpp"
 #include "traffic/recording.hpp"
+#include "traffic/thresholds.hpp"
 
 namespace troupe::command {
 

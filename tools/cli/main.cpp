@@ -7,11 +7,10 @@
 #include <string>
 
 #include "base/escape.hpp"
-#include "gateway/http/reply.hpp"
-
 #include "command.hpp"
-#include "usage_error.hpp"
+#include "gateway/http/reply.hpp"
 #include "output.hpp"
+#include "usage_error.hpp"
 
 namespace {
 
@@ -43,7 +42,7 @@ constexpr const char* footer =
 /// As a gateway answers it, so that programs know one form of an error.
 nlohmann::ordered_json complaint_json(const stopped& problem) {
   using troupe::gateway::refusal;
-  const troupe::error own{problem.code() == usage_error         ? troupe::code::invalid_argument
+  const troupe::error own{problem.code() == usage_error     ? troupe::code::invalid_argument
                           : problem.code() == nothing_there ? troupe::code::not_found
                                                             : troupe::code::unknown,
                           problem.what()};

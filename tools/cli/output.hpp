@@ -5,9 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/escape.hpp"
-
 #include "../lib/table.hpp"
+#include "base/escape.hpp"
 #include "command.hpp"
 
 namespace troupe::command {

@@ -6,7 +6,6 @@
 #include <iterator>
 
 #include "base/did_you_mean.hpp"
-
 #include "command.hpp"
 
 namespace troupe::command {

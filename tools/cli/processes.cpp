@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include <troupe/base/endpoint.hpp>
-#include "node/keyring_loader.hpp"
-#include "net/socket.hpp"
 
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/readiness.hpp"
 #include "local_cluster/secrets.hpp"
+#include "net/socket.hpp"
+#include "node/keyring_loader.hpp"
 #include "output.hpp"
 
 namespace troupe::command {
@@ -215,10 +215,10 @@ void print_nodes(const common_options& common, const local::local_cluster& of) {
 }
 
 void add_signal_command(command_line& to, const std::string& name, const std::string& what, int signal,
-                     const std::string& past) {
+                        const std::string& past) {
   const auto nodes = std::make_shared<std::vector<std::string>>();
   to.add_command(name, what, "  troupe " + name + " cart-2\n  troupe " + name + " cart-2 cart-3\n",
-          [&common = to.common, nodes, signal, past] { signal_nodes(common, *nodes, signal, past); })
+                 [&common = to.common, nodes, signal, past] { signal_nodes(common, *nodes, signal, past); })
       ->add_option("NODE,--node", *nodes, "names, as troupe ps shows them")
       ->required();
 }

@@ -38,6 +38,6 @@ void print_nodes(const common_options& common, const local::local_cluster& of);
 
 /// A subcommand that sends `signal` to each node named. `past` says it afterwards: "paused".
 void add_signal_command(command_line& to, const std::string& name, const std::string& what, int signal,
-                     const std::string& past);
+                        const std::string& past);
 
 }  // namespace troupe::command

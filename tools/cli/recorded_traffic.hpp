@@ -6,9 +6,8 @@
 #include <string>
 
 #include "base/escape.hpp"
-#include "reflection/redaction.hpp"
-
 #include "load_run.hpp"
+#include "reflection/redaction.hpp"
 #include "simulator/balance/recorded.hpp"
 
 namespace troupe::command {

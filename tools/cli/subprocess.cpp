@@ -13,7 +13,7 @@
 namespace troupe::command {
 
 result<void> run_subprocess(const std::string& program, const std::vector<std::string>& arguments,
-                        const std::function<bool()>& goes_on) {
+                            const std::function<bool()>& goes_on) {
   const kj::AutoCloseFd output(::memfd_create("output", MFD_CLOEXEC));
   const auto log = "/proc/self/fd/" + std::to_string(output.get());
   const auto started = local::start_process(

@@ -14,13 +14,12 @@
 #include <CLI/CLI.hpp>
 #include <signal.h>
 
-#include "runtime/clock.hpp"
-
 #include "../lib/until_interrupted.hpp"
+#include "fixture.hpp"
 #include "incidents.hpp"
 #include "live_view.hpp"
 #include "report.hpp"
-#include "fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -1,8 +1,7 @@
 #include "tick_reader.hpp"
 
-#include "runtime/clock.hpp"
-
 #include "feed.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::demo {
 

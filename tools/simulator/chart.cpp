@@ -103,10 +103,12 @@ void draw_axes(std::ostream& out, const chart& what, const axis& x, const axis& 
     text(out, margin_left - 6, y.at(value) + 4, number(value), "end");
   }
   for (const double value : x.ticks()) {
-    line(out, x.at(value), chart_height - margin_bottom, x.at(value), chart_height - margin_bottom + 5, "#333");
+    line(out, x.at(value), chart_height - margin_bottom, x.at(value), chart_height - margin_bottom + 5,
+         "#333");
     text(out, x.at(value), chart_height - margin_bottom + 18, number(value), "middle");
   }
-  line(out, margin_left, chart_height - margin_bottom, chart_width - margin_right, chart_height - margin_bottom, "#333");
+  line(out, margin_left, chart_height - margin_bottom, chart_width - margin_right,
+       chart_height - margin_bottom, "#333");
   line(out, margin_left, margin_top, margin_left, chart_height - margin_bottom, "#333");
   text(out, (margin_left + chart_width - margin_right) / 2, chart_height - 10, what.x_label, "middle");
   text(out, 8, margin_top - 10, what.y_label, "start");

@@ -9,8 +9,8 @@
 
 #include "../lib/number_between.hpp"
 #include "balance/baselines/dynamic_score.hpp"
-#include "balance/recorded.hpp"
 #include "balance/comparison.hpp"
+#include "balance/recorded.hpp"
 #include "graphs/random_graph.hpp"
 #include "graphs/trial.hpp"
 #include "membership/modes.hpp"
@@ -208,15 +208,18 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
       ->type_name("NAME");
   add_common(command, what);
   add_chart_option(command, what);
-  command->add_flag("--quick", what->quick, "one seed, a fifth of the time where nothing happens at set times");
-  command->add_option("--set", what->settings,
+  command->add_flag("--quick", what->quick,
+                    "one seed, a fifth of the time where nothing happens at set times");
+  command
+      ->add_option("--set", what->settings,
                    "an option of balance, for ours, or of retry or routing, for the whole router: "
                    "cost_floor=2ms, ejection.first=2s (framework/docs/options.md, and the internal members "
                    "of the option structs)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   if (read != nullptr) {
-    auto* const file = command->add_option("--traffic", what->traffic,
+    auto* const file = command
+                           ->add_option("--traffic", what->traffic,
                                         "instead: which policy serves the calls of troupe record best")
                            ->type_name("FILE")
                            ->excludes("scenarios")
@@ -231,13 +234,15 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
       "  troupe sim balance prequal_grid --quick        a first look\n"
       "  troupe sim balance sinkhole --seed 3           one run again\n"
       "  troupe sim balance mine.toml --pictures out    a scenario of your own");
-  command->callback([what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
+  command->callback(
+      [what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
 }
 
 void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
   auto what = std::make_shared<wishes>();
   what->seeds = 3;
-  auto* command = to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
+  auto* command =
+      to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
   command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
   command->add_option("--modes", what->columns, "only these: ours, memberlist, swim")
@@ -248,12 +253,14 @@ void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
   add_common(command, what);
   add_chart_option(command, what);
   command->add_flag("--quick", what->quick, "one seed, and only clusters of up to 200 nodes");
-  command->add_option("--schedules", what->schedules,
+  command
+      ->add_option("--schedules", what->schedules,
                    "instead: so many schedules of random faults, from --first-seed on; the first that breaks "
                    "a rule is shrunk and printed as a scenario")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
-  command->add_option("--set", what->settings,
+  command
+      ->add_option("--set", what->settings,
                    "an option of membership, such as suspicion_alpha=3 (framework/docs/options.md, and the "
                    "internal members of membership::options)")
       ->allow_extra_args(false)
@@ -278,7 +285,8 @@ void add_graphs_command(CLI::App& to, std::function<void()>& chosen) {
       ->allow_extra_args(false)
       ->type_name("NAME");
   add_common(command, what);
-  command->add_option(
+  command
+      ->add_option(
           "--random", what->schedules,
           "instead: so many graphs drawn at random, from --first-seed on, each with a surge that must be "
           "over within 2 s of its end")

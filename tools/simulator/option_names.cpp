@@ -4,8 +4,9 @@
 #include <cmath>
 #include <optional>
 
-#include "base/did_you_mean.hpp"
 #include <troupe/base/time.hpp>
+
+#include "base/did_you_mean.hpp"
 
 namespace troupe::simulator {
 

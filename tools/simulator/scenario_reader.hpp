@@ -19,10 +19,10 @@
 
 #include <toml++/toml.h>
 
-#include "base/did_you_mean.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
+#include "base/did_you_mean.hpp"
 #include "threshold.hpp"
 
 namespace troupe::simulator {

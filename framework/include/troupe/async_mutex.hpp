@@ -12,8 +12,8 @@
 #include <memory>
 #include <utility>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 
 namespace troupe {
 

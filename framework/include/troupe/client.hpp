@@ -19,14 +19,14 @@
 
 #include <capnp/any.h>
 
+#include <troupe/application_error.hpp>
+#include <troupe/context.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
-#include <troupe/application_error.hpp>
-#include <troupe/context.hpp>
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/task.hpp>
-#include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe {
 
@@ -303,7 +303,7 @@ class client_base {
  private:
   template <class Params, class Build>
   router::call_ptr made(const interface_descriptor& interface, const method_descriptor& method,
-                         const context* ctx, Build&& build) const {
+                        const context* ctx, Build&& build) const {
     auto what = router::outgoing_call::make();
     prepare(what, interface, method, ctx);
     auto params = what->params();

@@ -9,16 +9,16 @@
 #include <capnp/any.h>
 #include <spdlog/logger.h>
 
-#include <troupe/base/time.hpp>
-#include <troupe/detail/router/channel.hpp>
-#include <troupe/rpc/trace_context.hpp>
-#include <troupe/detail/api/activation_context.hpp>
 #include <troupe/application_error.hpp>
-#include <troupe/detail/api/await_state.hpp>
-#include <troupe/task.hpp>
 #include <troupe/base/principal.hpp>
-#include <troupe/rpc/criticality.hpp>
+#include <troupe/base/time.hpp>
+#include <troupe/detail/api/activation_context.hpp>
+#include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
+#include <troupe/rpc/criticality.hpp>
+#include <troupe/rpc/trace_context.hpp>
+#include <troupe/task.hpp>
 
 namespace troupe {
 
@@ -41,7 +41,8 @@ struct context_access;
 class context {
  public:
   /// `port` and `host` must outlive it.
-  context(std::unique_ptr<server::incoming_request, runtime::hand_back> request, const std::shared_ptr<router::channel>& port, handler_host& host);
+  context(std::unique_ptr<server::incoming_request, runtime::hand_back> request,
+          const std::shared_ptr<router::channel>& port, handler_host& host);
   context(const context&) = delete;
   context& operator=(const context&) = delete;
   ~context();
@@ -140,7 +141,7 @@ class context {
   std::unique_ptr<server::incoming_request, runtime::hand_back> request_;
   const std::shared_ptr<router::channel>& port_;
   handler_host& host_;
-  activation_context* actor_ = nullptr;          // in the turn of a virtual one
+  activation_context* actor_ = nullptr;  // in the turn of a virtual one
   std::shared_ptr<spdlog::logger> log_;  // null until something is written
   std::shared_ptr<server::result_stream> stream_;
   mutable cancellation_scope* reads_ = nullptr;  // the request's; null until the first

@@ -17,8 +17,8 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/detail/router/outgoing_call.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/router/outgoing_call.hpp>
 
 namespace troupe {
 

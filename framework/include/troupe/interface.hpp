@@ -10,9 +10,9 @@
 #include <capnp/any.h>
 #include <capnp/schema.h>
 
+#include <troupe/actor_key.hpp>
 #include <troupe/detail/base/method_set.hpp>
 #include <troupe/rpc/method_traits.hpp>
-#include <troupe/actor_key.hpp>
 
 namespace troupe {
 
@@ -31,7 +31,8 @@ struct method_descriptor {
   actor_key (*key)(capnp::AnyPointer::Reader params) = nullptr;
   /// Has parameters ask for what follows an item of its stream; null where positions are not declared.
   void (*resume)(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) = nullptr;
-  std::string_view allow;  // its `$Troupe.allow` annotations (security/authorization/authorization_policy.hpp)
+  std::string_view
+      allow;  // its `$Troupe.allow` annotations (security/authorization/authorization_policy.hpp)
 };
 
 /// One interface with a `$Troupe.service` annotation. Lives in static storage of the generated code.

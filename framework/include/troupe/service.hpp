@@ -25,7 +25,6 @@ class service {
   virtual const interface_descriptor& interface() const = 0;
   virtual task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                           capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) = 0;
-
 };
 
 /// Refuses with UNIMPLEMENTED: what a generated method does until it is overridden. Another replica may have

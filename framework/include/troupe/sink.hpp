@@ -13,8 +13,8 @@
 #include <type_traits>
 #include <utility>
 
-#include <troupe/base/ids.hpp>
 #include <troupe/application_error.hpp>
+#include <troupe/base/ids.hpp>
 #include <troupe/context.hpp>
 #include <troupe/detail/server/result_stream.hpp>
 #include <troupe/detail/wire/stream.hpp>

@@ -12,9 +12,9 @@
 
 #include <troupe/application_error.hpp>
 #include <troupe/context.hpp>
-#include <troupe/stream_response.hpp>
 #include <troupe/detail/server/param_stream.hpp>
 #include <troupe/detail/server/result_stream.hpp>
+#include <troupe/stream_response.hpp>
 
 namespace troupe {
 

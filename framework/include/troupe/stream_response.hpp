@@ -18,13 +18,13 @@
 
 #include <capnp/any.h>
 
-#include <troupe/detail/runtime/blocking.hpp>
-#include <troupe/detail/runtime/run_queue.hpp>
-#include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/application_error.hpp>
 #include <troupe/client.hpp>
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/api/exception_message.hpp>
+#include <troupe/detail/router/incoming_stream.hpp>
+#include <troupe/detail/runtime/blocking.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/detail/wire/stream.hpp>
 

@@ -17,15 +17,15 @@
 
 #include <capnp/any.h>
 
-#include <troupe/detail/runtime/run_queue.hpp>
-#include <troupe/detail/router/incoming_stream.hpp>
-#include <troupe/detail/router/client_stream_writer.hpp>
 #include <troupe/client.hpp>
 #include <troupe/detail/api/await_state.hpp>
-#include <troupe/sink.hpp>
-#include <troupe/stream_response.hpp>
+#include <troupe/detail/router/client_stream_writer.hpp>
+#include <troupe/detail/router/incoming_stream.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/sink.hpp>
+#include <troupe/stream_response.hpp>
 
 namespace troupe {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <type_traits>
 
-#include <troupe/detail/api/activation_context.hpp>
 #include <troupe/actor_key.hpp>
+#include <troupe/detail/api/activation_context.hpp>
 #include <troupe/service.hpp>
 #include <troupe/state.hpp>
 

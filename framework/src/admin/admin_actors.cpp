@@ -1,8 +1,9 @@
 // What the admin service tells of virtual actors.
 #include <algorithm>
 
-#include "admin/admin_service.hpp"
 #include <troupe/reflection/json.hpp>
+
+#include "admin/admin_service.hpp"
 #include "virtual_actors/activation_stats.hpp"
 #include "wire/text.hpp"
 
@@ -20,7 +21,7 @@ task<> pass_on(task<Answer> asked, Take take) {
 /// Runs `question` on a service's activation manager and returns its result. Throws application_error.
 template <class Answer>
 task<Answer> ask_activation_manager(managed_node& of, capnp::Text::Reader service,
-                        const std::function<task<Answer>(activation_manager&)>& question) {
+                                    const std::function<task<Answer>(activation_manager&)>& question) {
   const auto port = of.find_virtual_actors(wire::view_of(service));
   if (!port)
     throw application_error(

@@ -8,11 +8,12 @@
 
 #include <capnp/message.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
-#include "admin/admin_service.hpp"
 #include <troupe/reflection/interface_view.hpp>
+
+#include "admin/admin_service.hpp"
 #include "reflection/redaction.hpp"
+#include "runtime/clock.hpp"
 #include "wire/text.hpp"
 
 namespace troupe {

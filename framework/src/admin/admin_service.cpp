@@ -1,3 +1,5 @@
+#include "admin/admin_service.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -5,16 +7,15 @@
 
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-#include "base/glob.hpp"
 #include "admin/serialization.hpp"
-#include "admin/admin_service.hpp"
-#include "reflection/schema_nodes.hpp"
 #include "api/callback_awaiter.hpp"
-#include "server/client_session.hpp"
+#include "base/glob.hpp"
 #include "net/network_fault_injector.hpp"
-#include "wire/text.hpp"
+#include "reflection/schema_nodes.hpp"
+#include "runtime/clock.hpp"
+#include "server/client_session.hpp"
 #include "server/incoming_request.hpp"
+#include "wire/text.hpp"
 
 namespace troupe {
 
@@ -78,8 +79,8 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
 }
 
 task<> admin_service::services(context&, ServicesParams::Reader, ServicesResults::Builder results) {
-  const auto report =
-      co_await ask<server::server_actor::report>([this](auto take) { of_.server().inspect(std::move(take)); });
+  const auto report = co_await ask<server::server_actor::report>(
+      [this](auto take) { of_.server().inspect(std::move(take)); });
   auto list = results.initServices(static_cast<capnp::uint>(report.services.size()));
   for (capnp::uint i = 0; i < list.size(); ++i)
     write_service(list[i], report.services[i], of_.interface_of(report.services[i].name));
@@ -240,8 +241,8 @@ task<> admin_service::orderKeys(context& ctx, OrderKeysParams::Reader params,
 }
 
 task<> admin_service::links(context&, LinksParams::Reader, LinksResults::Builder results) {
-  const auto in =
-      co_await ask<server::server_actor::report>([this](auto take) { of_.server().inspect(std::move(take)); });
+  const auto in = co_await ask<server::server_actor::report>(
+      [this](auto take) { of_.server().inspect(std::move(take)); });
   const auto out = co_await ask<router::router_actor::report>(
       [this](auto take) { of_.router().inspect(std::move(take)); });
   auto gossip = co_await ask<membership::gossip_actor::report>(

@@ -6,6 +6,7 @@
 #include <string>
 
 #include <troupe/admin.troupe.hpp>
+
 #include "admin/managed_node.hpp"
 
 namespace troupe {

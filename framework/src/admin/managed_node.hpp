@@ -6,12 +6,13 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/node_context.hpp"
-#include "router/router_actor.hpp"
-#include "membership/gossip_actor.hpp"
-#include "telemetry/logging/call_log_buffer.hpp"
 #include <troupe/config/options.hpp>
+
+#include "membership/gossip_actor.hpp"
+#include "router/router_actor.hpp"
+#include "runtime/node_context.hpp"
 #include "server/server_actor.hpp"
+#include "telemetry/logging/call_log_buffer.hpp"
 #include "virtual_actors/host.hpp"
 
 namespace troupe {
@@ -32,7 +33,8 @@ class managed_node {
   /// Null if the node does not host `service`.
   virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
   /// Null if the node does not host `service` as virtual actors.
-  virtual std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(std::string_view service) const = 0;
+  virtual std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
+      std::string_view service) const = 0;
   /// What the authorization rules say about `principal` calling a method.
   virtual access_explanation explain_access(std::string_view principal, const std::string& service,
                                             const method_descriptor& method) const = 0;

@@ -1,10 +1,11 @@
+#include "admin/serialization.hpp"
+
 #include <algorithm>
 #include <array>
 #include <iterator>
 #include <utility>
 #include <vector>
 
-#include "admin/serialization.hpp"
 #include "router/core/attempt_format.hpp"
 
 namespace troupe {

@@ -4,11 +4,12 @@
 #include <string>
 
 #include <troupe/admin.troupe.hpp>
-#include "router/router_actor.hpp"
+
 #include "membership/gossip_actor.hpp"
 #include "membership/swim/swim.hpp"
-#include "telemetry/logging/call_log_buffer.hpp"
+#include "router/router_actor.hpp"
 #include "server/server_actor.hpp"
+#include "telemetry/logging/call_log_buffer.hpp"
 
 namespace troupe {
 

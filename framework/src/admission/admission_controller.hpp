@@ -13,11 +13,12 @@
 #include <optional>
 #include <utility>
 
-#include "admission/admission_decision.hpp"
-#include "admission/service_admission.hpp"
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
+
+#include "admission/admission_decision.hpp"
+#include "admission/service_admission.hpp"
 
 namespace troupe::admission {
 
@@ -36,7 +37,8 @@ class admission_controller {
   admission_controller(std::size_t request_bytes_max, std::uint64_t seed)
       : request_bytes_max_(request_bytes_max), random_(seed) {}
 
-  /// `started()` returns a service_time_estimator::begun. It is called only if needed, because it may take a lock.
+  /// `started()` returns a service_time_estimator::begun. It is called only if needed, because it may take a
+  /// lock.
   template <class Started>
   admission_decision admit(service_admission& service, const arriving_request& request, Started&& started) {
     if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});

@@ -1,6 +1,7 @@
+#include "admission/admission_decision.hpp"
+
 #include <cmath>
 
-#include "admission/admission_decision.hpp"
 #include "base/format_bytes.hpp"
 
 namespace troupe::admission {

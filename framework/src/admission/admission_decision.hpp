@@ -9,8 +9,8 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/rpc/criticality.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
+#include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/idempotency.hpp>
 
 namespace troupe::admission {

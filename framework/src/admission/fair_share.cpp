@@ -1,10 +1,10 @@
+#include "admission/fair_share.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <limits>
 #include <numeric>
 #include <vector>
-
-#include "admission/fair_share.hpp"
 
 namespace troupe::admission {
 

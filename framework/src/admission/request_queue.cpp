@@ -1,9 +1,9 @@
+#include "admission/request_queue.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <queue>
 #include <tuple>
-
-#include "admission/request_queue.hpp"
 
 namespace troupe::admission {
 

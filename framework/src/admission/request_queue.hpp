@@ -24,12 +24,13 @@
 #include <utility>
 #include <vector>
 
-#include "admission/admission_decision.hpp"
-#include "admission/fair_share.hpp"
 #include <troupe/admission/options.hpp>
-#include "admission/sample_window.hpp"
 #include <troupe/base/time.hpp>
 #include <troupe/rpc/criticality.hpp>
+
+#include "admission/admission_decision.hpp"
+#include "admission/fair_share.hpp"
+#include "admission/sample_window.hpp"
 
 namespace troupe::admission {
 

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "admission/restart_policy.hpp"
+
+#include <algorithm>
 
 namespace troupe::admission {
 

@@ -1,8 +1,8 @@
+#include "admission/sample_window.hpp"
+
 #include <algorithm>
 #include <numeric>
 #include <span>
-
-#include "admission/sample_window.hpp"
 
 namespace troupe::admission {
 

@@ -1,7 +1,7 @@
+#include "admission/service_admission.hpp"
+
 #include <algorithm>
 #include <array>
-
-#include "admission/service_admission.hpp"
 
 namespace troupe::admission {
 
@@ -12,7 +12,8 @@ std::uint32_t service_admission::limit(rpc::criticality criticality) const {
   return static_cast<std::uint32_t>((hundredths + 99) / 100);
 }
 
-bool service_admission::should_bounce(std::uint32_t threshold, const service_time_estimator::begun& started) const {
+bool service_admission::should_bounce(std::uint32_t threshold,
+                                      const service_time_estimator::begun& started) const {
   return in_flight_ + overdue_ > started.serving &&
          in_flight_ - suspended_in_flight(started.suspended) >= threshold;
 }

@@ -5,13 +5,14 @@
 
 #include <cstdint>
 
+#include <troupe/admission/options.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
+#include <troupe/rpc/criticality.hpp>
+
 #include "admission/admission_decision.hpp"
 #include "admission/injected_fault.hpp"
 #include "admission/restart_policy.hpp"
-#include <troupe/admission/options.hpp>
 #include "admission/service_time_estimator.hpp"
-#include <troupe/rpc/criticality.hpp>
-#include <troupe/detail/rpc/load_report.hpp>
 
 namespace troupe::admission {
 

@@ -1,8 +1,8 @@
+#include "admission/service_time_estimator.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <utility>
-
-#include "admission/service_time_estimator.hpp"
 
 namespace troupe::admission {
 

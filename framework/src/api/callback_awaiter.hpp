@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 
 namespace troupe {
 

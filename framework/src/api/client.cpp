@@ -1,8 +1,9 @@
 #include <stdexcept>
 #include <string>
 
-#include "rpc/call_chain.hpp"
 #include <troupe/client.hpp>
+
+#include "rpc/call_chain.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {

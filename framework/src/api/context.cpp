@@ -3,16 +3,17 @@
 #include <mutex>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/ids.hpp>
-#include "rpc/log_context.hpp"
 #include <troupe/context.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/runtime/adaptive_mutex.hpp>
-#include <troupe/detail/wire/pool_allocator.hpp>
-#include "api/handler_host.hpp"
-#include "server/incoming_request.hpp"
 #include <troupe/detail/server/result_stream.hpp>
+#include <troupe/detail/wire/pool_allocator.hpp>
+
+#include "api/handler_host.hpp"
+#include "rpc/log_context.hpp"
+#include "runtime/clock.hpp"
+#include "server/incoming_request.hpp"
 
 namespace troupe {
 

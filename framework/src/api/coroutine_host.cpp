@@ -1,13 +1,15 @@
+#include "api/coroutine_host.hpp"
+
 #include <exception>
 #include <string>
 #include <utility>
 
 #include <kj/exception.h>
 
-#include "runtime/clock.hpp"
-#include "api/coroutine_host.hpp"
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {
@@ -137,7 +139,8 @@ bool coroutine_host::reap(time_point began, time_point now) {
     if (const auto thrown = record->body.failure()) answer_exception(record->ctx, thrown);
     try {
       for (const auto& each : interceptors_)
-        each->after_request(record->ctx, method_name(record->ctx), now - internal::context_access::request(record->ctx).began());
+        each->after_request(record->ctx, method_name(record->ctx),
+                            now - internal::context_access::request(record->ctx).began());
     } catch (...) {
       answer_exception(record->ctx, std::current_exception());
     }

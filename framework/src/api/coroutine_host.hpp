@@ -7,12 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "runtime/rate_limited_logger.hpp"
+#include <troupe/detail/wire/pool_allocator.hpp>
 #include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
-#include "server/request_handler.hpp"
-#include <troupe/detail/wire/pool_allocator.hpp>
+
 #include "api/handler_host.hpp"
+#include "runtime/rate_limited_logger.hpp"
+#include "server/request_handler.hpp"
 
 namespace troupe {
 

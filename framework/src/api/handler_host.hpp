@@ -4,6 +4,7 @@
 #include <spdlog/logger.h>
 
 #include <troupe/task.hpp>
+
 #include "server/incoming_request.hpp"
 
 namespace troupe {

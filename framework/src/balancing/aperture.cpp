@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "balancing/aperture.hpp"
+
+#include <algorithm>
 
 namespace troupe::balancing {
 

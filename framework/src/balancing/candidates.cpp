@@ -2,9 +2,10 @@
 #include <cmath>
 
 #include <troupe/balancing/candidates.hpp>
-#include "balancing/stats/pick_baseline.hpp"
+
 #include "balancing/replica_table.hpp"
 #include "balancing/score_cache.hpp"
+#include "balancing/stats/pick_baseline.hpp"
 
 namespace troupe::balancing {
 
@@ -12,22 +13,22 @@ candidates::candidates(const replica_estimates& at, const score_cache& kept, std
     : replica_estimates(at), list_(kept.all()), kept_(&kept), scratch_(&scratch), whole_(true) {}
 
 bool candidates::contains(replica_index i) const {
-    return whole_ ? kept_score(i) != min_score_index::out : std::binary_search(list_.begin(), list_.end(), i);
-  }
+  return whole_ ? kept_score(i) != min_score_index::out : std::binary_search(list_.begin(), list_.end(), i);
+}
 
 float candidates::score(replica_index i) const {
-    const float kept = kept_score(i);
-    return kept == min_score_index::out ? computed_score(i) : kept;
-  }
+  const float kept = kept_score(i);
+  return kept == min_score_index::out ? computed_score(i) : kept;
+}
 
 float candidates::kept_score(replica_index i) const { return kept_->scores()[i]; }
 
 double candidates::preferred_load() const { return settings().affinity_load_max * (now().load_mean + 1); }
 
 double candidates::fullest() const {
-    const double mean = now().load_mean + 1;
-    return std::max(preferred_load(), mean + 4 * std::sqrt(mean));
-  }
+  const double mean = now().load_mean + 1;
+  return std::max(preferred_load(), mean + 4 * std::sqrt(mean));
+}
 
 float candidates::lowest_score() const {
   if (whole_) return kept_->scores().lowest();

@@ -7,11 +7,12 @@
 #include <algorithm>
 #include <cmath>
 
-#include "balancing/stats/suspend_time_estimator.hpp"
-#include "balancing/stats/pick_baseline.hpp"
 #include <troupe/balancing/options.hpp>
+
 #include "balancing/stats/outcome_counts.hpp"
+#include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
+#include "balancing/stats/suspend_time_estimator.hpp"
 
 namespace troupe::balancing {
 

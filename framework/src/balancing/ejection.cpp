@@ -1,7 +1,8 @@
+#include "balancing/ejection.hpp"
+
 #include <algorithm>
 #include <cmath>
 
-#include "balancing/ejection.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {

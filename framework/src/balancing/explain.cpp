@@ -1,10 +1,12 @@
+#include "balancing/explain.hpp"
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include <troupe/balancing/replica_estimates.hpp>
-#include "balancing/explain.hpp"
 #include <troupe/balancing/score.hpp>
+
 #include "balancing/stats/pick_baseline.hpp"
 
 namespace troupe::balancing {

@@ -5,12 +5,13 @@
 #include <cstdint>
 #include <vector>
 
-#include "balancing/stats/service_stats.hpp"
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/balancing/options.hpp>
-#include "balancing/stats/traffic_share.hpp"
-#include "balancing/replica_table.hpp"
 #include <troupe/base/time.hpp>
+
+#include "balancing/replica_table.hpp"
+#include "balancing/stats/service_stats.hpp"
+#include "balancing/stats/traffic_share.hpp"
 
 namespace troupe::balancing {
 

@@ -1,7 +1,8 @@
+#include "balancing/hash_ring.hpp"
+
 #include <algorithm>
 #include <bit>
 
-#include "balancing/hash_ring.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {

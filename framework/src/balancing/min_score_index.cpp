@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "balancing/min_score_index.hpp"
+
+#include <algorithm>
 
 namespace troupe::balancing {
 

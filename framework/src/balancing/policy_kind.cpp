@@ -2,6 +2,7 @@
 #include <vector>
 
 #include <troupe/balancing/policy_kind.hpp>
+
 #include "base/did_you_mean.hpp"
 
 namespace troupe::balancing {

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "balancing/probing.hpp"
+
+#include <algorithm>
 
 namespace troupe::balancing {
 

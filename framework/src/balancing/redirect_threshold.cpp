@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "balancing/redirect_threshold.hpp"
+
+#include <algorithm>
 
 namespace troupe::balancing {
 

@@ -1,11 +1,13 @@
+#include "balancing/replica_set.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "balancing/redirect_threshold.hpp"
 #include <troupe/balancing/candidates.hpp>
-#include "balancing/explain.hpp"
 #include <troupe/balancing/policy.hpp>
-#include "balancing/replica_set.hpp"
+
+#include "balancing/explain.hpp"
+#include "balancing/redirect_threshold.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 
 namespace troupe::balancing {
@@ -61,10 +63,12 @@ void replica_set::began(const picked_replica& what, time_point now) {
   touch(what.replica);
 }
 
-void replica_set::ended(replica_index replica, std::uint32_t life, const attempt_result& how, time_point now) {
+void replica_set::ended(replica_index replica, std::uint32_t life, const attempt_result& how,
+                        time_point now) {
   if (table_.life_of(replica) != life) return;
   touch(replica);
-  if (how.load != nullptr && how.load->has(rpc::load_flag::draining)) set(replica, health_flag::draining, true);
+  if (how.load != nullptr && how.load->has(rpc::load_flag::draining))
+    set(replica, health_flag::draining, true);
   if (how.outcome == outcome::bounced) probing_.pay_bounce();
   stats_.ended(replica, how, now);
 }
@@ -122,13 +126,14 @@ candidates replica_set::candidates_for(const request& what, time_point now) {
 }
 
 std::optional<picked_replica> replica_set::pick(policy& by, const request& what, random_source& random,
-                                        time_point now) {
+                                                time_point now) {
   const candidates among = candidates_for(what, now);
   if (among.empty()) return std::nullopt;
   return choose(by, among, what, random);
 }
 
-picked_replica replica_set::choose(policy& by, const candidates& among, const request& what, random_source& random) {
+picked_replica replica_set::choose(policy& by, const candidates& among, const request& what,
+                                   random_source& random) {
   probing_.earn();
   const preference wanted = among.size() > 1 ? by.pick(among, what, random) : preference{among[0]};
   picked_replica it;

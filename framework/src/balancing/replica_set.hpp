@@ -2,9 +2,9 @@
 // who takes the next one.
 //
 // It wires four things of one subject each: who is there (replica_table.hpp), what is known of them
-// (service_stats.hpp), who may be picked at what score (score_cache.hpp, one for each method group), and what may be
-// asked beside calls (probing.hpp, redirect_threshold.hpp). On top stands a policy, which is shown the candidates
-// (candidates.hpp) and says which it prefers.
+// (service_stats.hpp), who may be picked at what score (score_cache.hpp, one for each method group), and what
+// may be asked beside calls (probing.hpp, redirect_threshold.hpp). On top stands a policy, which is shown the
+// candidates (candidates.hpp) and says which it prefers.
 //
 // Cost: an event touches one replica's record, whose score is computed anew by the next pick; what changes
 // with time alone follows in rotation, and what needs all of them (medians) every 10 ms.
@@ -17,19 +17,20 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/balancing/pick_args.hpp>
-#include "balancing/attempt_result.hpp"
-#include <troupe/balancing/replica_estimates.hpp>
-#include "balancing/stats/service_stats.hpp"
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/balancing/options.hpp>
-#include "balancing/stats/traffic_share.hpp"
-#include "balancing/replica_table.hpp"
-#include "balancing/probing.hpp"
+#include <troupe/balancing/pick_args.hpp>
 #include <troupe/balancing/replica.hpp>
+#include <troupe/balancing/replica_estimates.hpp>
 #include <troupe/balancing/score.hpp>
-#include "balancing/score_cache.hpp"
 #include <troupe/base/random.hpp>
+
+#include "balancing/attempt_result.hpp"
+#include "balancing/probing.hpp"
+#include "balancing/replica_table.hpp"
+#include "balancing/score_cache.hpp"
+#include "balancing/stats/service_stats.hpp"
+#include "balancing/stats/traffic_share.hpp"
 
 namespace troupe::balancing {
 
@@ -142,7 +143,7 @@ class replica_set {
   probing probing_;
   traffic_share shares_;
   std::vector<score_cache> lists_;  // by group
-  std::uint32_t looked_ = 0;      // the group of the last pick
+  std::uint32_t looked_ = 0;        // the group of the last pick
   std::vector<replica_index> narrowed_;
   std::vector<float> scores_;  // of these, during a draw
 };

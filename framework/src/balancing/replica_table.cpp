@@ -1,6 +1,7 @@
+#include "balancing/replica_table.hpp"
+
 #include <utility>
 
-#include "balancing/replica_table.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {

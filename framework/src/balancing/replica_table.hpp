@@ -8,9 +8,10 @@
 #include <optional>
 #include <vector>
 
-#include "balancing/hash_ring.hpp"
 #include <troupe/balancing/replica.hpp>
 #include <troupe/base/ids.hpp>
+
+#include "balancing/hash_ring.hpp"
 
 namespace troupe::balancing {
 

@@ -1,8 +1,10 @@
+#include "balancing/score_cache.hpp"
+
 #include <algorithm>
 #include <cmath>
 
-#include "balancing/score_cache.hpp"
 #include <troupe/base/result.hpp>
+
 #include "balancing/replica_table.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 
@@ -82,8 +84,8 @@ void score_cache::list(const replica_estimates& at) {
   for (replica_index i = 0; i < at.everyone().size(); ++i) {
     scores_.set(i, min_score_index::out);
     if (at.everyone().is(i, health_flag::unreachable)) continue;
-    found.offer(i,
-                (at.everyone().is(i, health_flag::draining) ? draining : 0u) | (at.is_barred(i) ? barred : 0u));
+    found.offer(
+        i, (at.everyone().is(i, health_flag::draining) ? draining : 0u) | (at.is_barred(i) ? barred : 0u));
   }
 }
 

@@ -12,10 +12,11 @@
 #include <vector>
 
 #include <troupe/balancing/pick_args.hpp>
-#include <troupe/balancing/replica_estimates.hpp>
 #include <troupe/balancing/replica.hpp>
-#include "balancing/min_score_index.hpp"
+#include <troupe/balancing/replica_estimates.hpp>
 #include <troupe/base/time.hpp>
+
+#include "balancing/min_score_index.hpp"
 
 namespace troupe::balancing {
 

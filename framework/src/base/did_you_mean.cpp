@@ -1,7 +1,7 @@
+#include "base/did_you_mean.hpp"
+
 #include <algorithm>
 #include <array>
-
-#include "base/did_you_mean.hpp"
 
 namespace troupe {
 

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "base/redaction.hpp"
 
 namespace troupe {

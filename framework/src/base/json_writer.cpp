@@ -1,6 +1,6 @@
-#include <cstddef>
-
 #include "base/json_writer.hpp"
+
+#include <cstddef>
 
 namespace troupe {
 

@@ -1,8 +1,9 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/did_you_mean.hpp"
 #include <troupe/base/option_list.hpp>
+
+#include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
 
 namespace troupe {

@@ -1,5 +1,6 @@
-#include "base/name_validation.hpp"
 #include <troupe/base/principal.hpp>
+
+#include "base/name_validation.hpp"
 
 namespace troupe {
 

@@ -6,12 +6,13 @@
 
 #include <CLI/CLI.hpp>
 
+#include <troupe/config/options.hpp>
+
 #include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
-#include "config/registry.hpp"
 #include "config/help.hpp"
-#include <troupe/config/options.hpp>
 #include "config/options_file.hpp"
+#include "config/registry.hpp"
 
 namespace troupe {
 
@@ -57,7 +58,8 @@ class line_reader {
     parser_.add_flag("--help-all", help_all_);
     parser_.add_option("--config", file_);
     parser_.add_option("--service", services_)->allow_extra_args(false);
-    for (const auto& each : option_registry()) add(of_node_, each.name, *each.what)->envname(each.environment);
+    for (const auto& each : option_registry())
+      add(of_node_, each.name, *each.what)->envname(each.environment);
     if (own_ == nullptr) return;
     for (const auto& each : own_->entries()) add(of_program_, std::string(each.what.name), each.what);
   }

@@ -1,10 +1,11 @@
+#include "config/help.hpp"
+
 #include <algorithm>
 #include <sstream>
 #include <string_view>
 
 #include "base/redaction.hpp"
 #include "config/registry.hpp"
-#include "config/help.hpp"
 
 namespace troupe {
 
@@ -114,7 +115,8 @@ constexpr const char* page_begins =
     "Made from the lists of options by `troupe options >framework/docs/options.md`; a test holds it to "
     "them.\n\n"
     "## How they are said\n\n"
-    "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a section have "
+    "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a section "
+    "have "
     "its\n"
     "name before them (`balance.ejection.first`). `-` and `_` are one letter.\n\n"
     "| where | how |\n|---|---|\n"
@@ -191,7 +193,8 @@ std::string help_text(const std::string& program, const program_options* own, no
     append_rooms(text, defaults);
   else
     text +=
-        "\n--help-all lists the options of the sections, too: how membership, balancing, retries and links are "
+        "\n--help-all lists the options of the sections, too: how membership, balancing, retries and links "
+        "are "
         "tuned.\n";
   text += "\nPrecedence: the program's own defaults, then --config, then the options here.\n";
   return text;

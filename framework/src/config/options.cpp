@@ -1,11 +1,12 @@
 #include <array>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/config/options.hpp>
+#include <troupe/membership/swim/message.hpp>
+
 #include "base/name_validation.hpp"
 #include "base/url.hpp"
 #include "security/key.hpp"
-#include <troupe/membership/swim/message.hpp>
-#include <troupe/config/options.hpp>
 
 namespace troupe {
 

@@ -1,3 +1,5 @@
+#include "config/options_file.hpp"
+
 #include <algorithm>
 #include <filesystem>
 #include <sstream>
@@ -7,7 +9,6 @@
 #include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
 #include "config/toml.hpp"
-#include "config/options_file.hpp"
 
 namespace troupe {
 

@@ -4,8 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "config/registry.hpp"
 #include <troupe/config/program_options.hpp>
+
+#include "config/registry.hpp"
 
 namespace troupe {
 

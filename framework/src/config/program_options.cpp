@@ -1,5 +1,6 @@
-#include "config/registry.hpp"
 #include <troupe/config/program_options.hpp>
+
+#include "config/registry.hpp"
 
 namespace troupe {
 

@@ -1,7 +1,8 @@
+#include "config/registry.hpp"
+
 #include <algorithm>
 
 #include "base/did_you_mean.hpp"
-#include "config/registry.hpp"
 #include "config/environment.hpp"
 
 namespace troupe {
@@ -9,7 +10,8 @@ namespace troupe {
 namespace {
 
 template <class Struct>
-void append(std::vector<registered_option>& to, const option_list<Struct>& list, void* (*home)(node_options&)) {
+void append(std::vector<registered_option>& to, const option_list<Struct>& list,
+            void* (*home)(node_options&)) {
   for (const auto& each : list.options) to.push_back({list.full_name(each), &each, home});
 }
 
@@ -25,7 +27,8 @@ std::vector<registered_option> make_book() {
   append(book, router::options::list(), [](node_options& o) -> void* { return &o.routing; });
   append(book, retry::options::list(), [](node_options& o) -> void* { return &o.routing.retry; });
   append(book, balancing::options::list(), [](node_options& o) -> void* { return &o.routing.balance; });
-  append(book, balancing::weights::list(), [](node_options& o) -> void* { return &o.routing.balance.weight; });
+  append(book, balancing::weights::list(),
+         [](node_options& o) -> void* { return &o.routing.balance.weight; });
   append(book, balancing::ejection_options::list(),
          [](node_options& o) -> void* { return &o.routing.balance.ejection; });
   append(book, server::server_options::list(), [](node_options& o) -> void* { return &o.server; });

@@ -1,7 +1,8 @@
 // Every option of a node by its full name, wherever it lives: what files, command lines, help texts and the
 // page of options are made of.
 //
-// The node's own options have no dot: "listen". Those of a section have its name before them: "retry.throttle".
+// The node's own options have no dot: "listen". Those of a section have its name before them:
+// "retry.throttle".
 #pragma once
 
 #include <span>
@@ -39,9 +40,10 @@ struct said_option {
   std::string service;  // that it is said of; empty: of the node
 };
 
-/// Changes `options` by all that is said, later ones last; but the node's own before any of a section, so that
-/// membership's timing is that of the profile and the address that are said, and services last. Names must be
-/// known. Errors: invalid_argument, as option::set and as `set_for_service` have them, behind the place.
+/// Changes `options` by all that is said, later ones last; but the node's own before any of a section, so
+/// that membership's timing is that of the profile and the address that are said, and services last. Names
+/// must be known. Errors: invalid_argument, as option::set and as `set_for_service` have them, behind the
+/// place.
 result<void> apply(std::vector<said_option> said, node_options& options);
 
 /// One option of one service: those of router::service_options, and "hosting.weight". Whether they fit

@@ -1,10 +1,11 @@
+#include "config/toml.hpp"
+
 #include <algorithm>
 #include <array>
 #include <charconv>
 
 #include "base/did_you_mean.hpp"
 #include "config/registry.hpp"
-#include "config/toml.hpp"
 
 namespace troupe {
 

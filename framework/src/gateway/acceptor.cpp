@@ -1,3 +1,5 @@
+#include "gateway/acceptor.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
@@ -8,14 +10,14 @@
 #include <kj/debug.h>
 #include <kj/timer.h>
 
+#include <troupe/detail/wire/kj_errors.hpp>
+
 #include "base/escape.hpp"
-#include "gateway/acceptor.hpp"
 #include "gateway/forwarding_stream.hpp"
 #include "gateway/turn_limit.hpp"
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
 #include "net/tcp_options.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::gateway {
 
@@ -129,8 +131,7 @@ void acceptor::admit(port& listener, net::owned_fd socket, const endpoint& peer)
 }
 
 kj::Own<kj::AsyncIoStream> acceptor::wrap(net::owned_fd socket) {
-  if (!net::set_no_delay(socket.get()) ||
-      !net::set_write_timeout(socket.get(), config_.write_timeout))
+  if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), config_.write_timeout))
     KJ_FAIL_SYSCALL("setsockopt", errno);
   using provider = kj::LowLevelAsyncIoProvider;
   auto stream = io_.lowLevelProvider->wrapSocketFd(

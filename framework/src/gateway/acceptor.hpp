@@ -12,9 +12,10 @@
 #include <kj/async.h>
 #include <kj/vector.h>
 
+#include <troupe/gateway/interface/options.hpp>
+
 #include "gateway/connection_table.hpp"
 #include "gateway/memory_budget.hpp"
-#include <troupe/gateway/interface/options.hpp>
 #include "gateway/node_interface.hpp"
 #include "gateway/protocol.hpp"
 #include "net/socket.hpp"

@@ -1,11 +1,13 @@
+#include "gateway/authenticator.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <stdexcept>
 #include <utility>
 
 #include <troupe/base/principal.hpp>
+
 #include "security/private_file.hpp"
-#include "gateway/authenticator.hpp"
 
 namespace troupe::gateway {
 

@@ -12,6 +12,7 @@
 #include <kj/timer.h>
 
 #include <troupe/gateway/interface/options.hpp>
+
 #include "gateway/node_interface.hpp"
 #include "gateway/tokens.hpp"
 

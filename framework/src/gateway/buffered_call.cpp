@@ -1,7 +1,8 @@
+#include "gateway/buffered_call.hpp"
+
 #include <algorithm>
 #include <optional>
 
-#include "gateway/buffered_call.hpp"
 #include "gateway/cancellable_call.hpp"
 #include "gateway/response_charge.hpp"
 #include "os/free_memory.hpp"

@@ -13,9 +13,10 @@
 #include <kj/async.h>
 #include <kj/timer.h>
 
-#include "gateway/client_connection.hpp"
-#include <troupe/rpc/idempotency.hpp>
 #include <troupe/client.hpp>
+#include <troupe/rpc/idempotency.hpp>
+
+#include "gateway/client_connection.hpp"
 
 namespace troupe::gateway {
 

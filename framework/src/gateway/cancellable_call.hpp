@@ -10,8 +10,9 @@
 
 #include <kj/async.h>
 
-#include "gateway/promise_adapter.hpp"
 #include <troupe/client.hpp>
+
+#include "gateway/promise_adapter.hpp"
 
 namespace troupe::gateway {
 

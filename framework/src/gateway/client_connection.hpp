@@ -11,6 +11,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+
 #include "gateway/connection_table.hpp"
 #include "gateway/memory_budget.hpp"
 #include "gateway/promise_adapter.hpp"

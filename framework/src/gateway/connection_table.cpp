@@ -1,7 +1,7 @@
+#include "gateway/connection_table.hpp"
+
 #include <algorithm>
 #include <tuple>
-
-#include "gateway/connection_table.hpp"
 
 namespace troupe::gateway {
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+
 #include "gateway/client_address.hpp"
 #include "gateway/interface/route_set.hpp"
 

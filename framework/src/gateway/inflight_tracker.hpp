@@ -9,6 +9,7 @@
 #include <kj/async.h>
 
 #include <troupe/base/result.hpp>
+
 #include "gateway/client_address.hpp"
 
 namespace troupe::gateway {

@@ -1,7 +1,7 @@
+#include "gateway/memory_budget.hpp"
+
 #include <algorithm>
 #include <set>
-
-#include "gateway/memory_budget.hpp"
 
 namespace troupe::gateway {
 

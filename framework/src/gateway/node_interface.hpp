@@ -9,10 +9,11 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include "telemetry/exporters/otlp.hpp"
-#include "telemetry/exporters/span.hpp"
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
+
+#include "telemetry/exporters/otlp.hpp"
+#include "telemetry/exporters/span.hpp"
 
 namespace troupe::gateway {
 

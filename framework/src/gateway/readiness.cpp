@@ -1,7 +1,8 @@
+#include "gateway/readiness.hpp"
+
 #include <algorithm>
 
 #include "gateway/schema_resolver.hpp"
-#include "gateway/readiness.hpp"
 
 namespace troupe {
 

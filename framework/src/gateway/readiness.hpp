@@ -5,8 +5,9 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
-#include "membership/gossip_actor.hpp"
 #include <troupe/membership/swim/member.hpp>
+
+#include "membership/gossip_actor.hpp"
 
 namespace troupe {
 

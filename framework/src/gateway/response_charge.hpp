@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/result.hpp>
+
 #include "gateway/client_connection.hpp"
 #include "gateway/memory_budget.hpp"
 

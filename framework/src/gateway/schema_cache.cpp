@@ -1,6 +1,7 @@
+#include "gateway/schema_cache.hpp"
+
 #include <utility>
 
-#include "gateway/schema_cache.hpp"
 #include "gateway/promise_adapter.hpp"
 
 namespace troupe::gateway {

@@ -1,3 +1,5 @@
+#include "gateway/schema_resolver.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <map>
@@ -6,7 +8,6 @@
 #include <utility>
 
 #include "base/did_you_mean.hpp"
-#include "gateway/schema_resolver.hpp"
 
 namespace troupe {
 

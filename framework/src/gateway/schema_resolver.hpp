@@ -12,9 +12,10 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/detail/router/channel.hpp>
+#include <troupe/reflection/interface_view.hpp>
+
 #include "membership/gossip_actor.hpp"
 #include "membership/swim/swim.hpp"
-#include <troupe/reflection/interface_view.hpp>
 
 namespace troupe {
 
@@ -26,7 +27,7 @@ class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
   using found = result<std::shared_ptr<const reflection::interface_view>>;
 
   schema_resolver(const std::shared_ptr<router::channel>& port, std::string service,
-                   std::function<void(found)> told)
+                  std::function<void(found)> told)
       : admin_(port), service_(std::move(service)), told_(std::move(told)) {}
 
   /// Tells at once or on the event loop's thread. Errors: not_found where nobody serves it, naming what is

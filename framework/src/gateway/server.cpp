@@ -1,3 +1,5 @@
+#include "gateway/server.hpp"
+
 #include <csignal>
 #include <exception>
 #include <future>
@@ -7,16 +9,16 @@
 #include <kj/async-io.h>
 #include <kj/compat/http.h>
 
+#include <troupe/detail/wire/kj_errors.hpp>
+
 #include "gateway/acceptor.hpp"
-#include "gateway/shutdown_signal.hpp"
+#include "gateway/capnp_rpc/rpc_protocol.hpp"
 #include "gateway/http/http_protocol.hpp"
 #include "gateway/schema_cache.hpp"
-#include "gateway/capnp_rpc/rpc_protocol.hpp"
-#include "gateway/server.hpp"
+#include "gateway/shutdown_signal.hpp"
 #include "gateway/tls_protocol.hpp"
 #include "gateway/trace_export.hpp"
 #include "os/thread.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::gateway {
 
@@ -41,7 +43,8 @@ kj::AsyncIoContext set_up_loop() {
 
 }  // namespace
 
-server::server(std::vector<listening_port> at, options how, node_interface by) : how_(std::move(how)), node_(std::move(by)) {
+server::server(std::vector<listening_port> at, options how, node_interface by)
+    : how_(std::move(how)), node_(std::move(by)) {
   for (const auto& each : at) addresses_.emplace(each.what, each.on.bound);
   std::promise<void> ready;
   thread_ = os::start_thread("gateway thread", [this, &ready, at = std::move(at)]() mutable {

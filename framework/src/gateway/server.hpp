@@ -14,11 +14,12 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/time.hpp>
-#include "gateway/interface/route_set.hpp"
 #include <troupe/gateway/interface/options.hpp>
+
+#include "gateway/interface/gateway_handle.hpp"
+#include "gateway/interface/route_set.hpp"
 #include "gateway/node_interface.hpp"
 #include "net/socket.hpp"
-#include "gateway/interface/gateway_handle.hpp"
 
 namespace troupe::gateway {
 

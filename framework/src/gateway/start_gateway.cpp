@@ -2,15 +2,15 @@
 #include <memory>
 #include <utility>
 
-#include "runtime/clock.hpp"
-#include "runtime/rate_limited_logger.hpp"
+#include "admin/managed_node.hpp"
 #include "base/name_validation.hpp"
 #include "gateway/interface/gateway_handle.hpp"
-#include "gateway/server.hpp"
-#include "gateway/schema_resolver.hpp"
-#include "admin/managed_node.hpp"
-#include "telemetry/exporters/metrics.hpp"
 #include "gateway/readiness.hpp"
+#include "gateway/schema_resolver.hpp"
+#include "gateway/server.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/rate_limited_logger.hpp"
+#include "telemetry/exporters/metrics.hpp"
 #include "telemetry/exporters/span_collector.hpp"
 
 namespace troupe::gateway {
@@ -42,20 +42,20 @@ node_interface adapt(managed_node& node) {
           .changes = [&node] { return node.router().times_changed(); },
           .ready =
               [&node](std::function<void(result<void>)> told) {
-                node.gossip().inspect(
-                    [name = node.shared->name, told = std::move(told)](const membership::gossip_actor::report& seen) {
-                      told(readiness_of(seen, name));
-                    });
+                node.gossip().inspect([name = node.shared->name,
+                                       told = std::move(told)](const membership::gossip_actor::report& seen) {
+                  told(readiness_of(seen, name));
+                });
               },
           .service_ready =
               [&node](const std::string& service, std::function<void(result<void>)> done) {
-                node.gossip().inspect([service, done = std::move(done)](const membership::gossip_actor::report& seen) {
-                  done(service_readiness(seen.members, service));
-                });
+                node.gossip().inspect(
+                    [service, done = std::move(done)](const membership::gossip_actor::report& seen) {
+                      done(service_readiness(seen.members, service));
+                    });
               },
           .time_until_stuck = [&node] { return node.server().stuck_at() - runtime::now(); },
-          .metrics =
-              [&node](std::function<void(text_writer)> told) { ask_metrics(node, std::move(told)); },
+          .metrics = [&node](std::function<void(text_writer)> told) { ask_metrics(node, std::move(told)); },
           .spans =
               [&node](telemetry::span_position since, std::function<void(telemetry::span_writer)> told) {
                 ask_spans(node, since, std::move(told));

@@ -1,6 +1,8 @@
-#include "gateway/client_connection.hpp"
 #include "gateway/stream_memory.hpp"
+
 #include <troupe/detail/wire/message.hpp>
+
+#include "gateway/client_connection.hpp"
 
 namespace troupe::gateway {
 

@@ -11,6 +11,7 @@
 
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
+
 #include "gateway/memory_budget.hpp"
 
 namespace troupe::gateway {

@@ -1,7 +1,8 @@
+#include "gateway/tls_protocol.hpp"
+
 #include <stdexcept>
 #include <utility>
 
-#include "gateway/tls_protocol.hpp"
 #include "gateway/tls_stream.hpp"
 #include "net/os_interface.hpp"
 

@@ -8,6 +8,7 @@
 #include <kj/timer.h>
 
 #include <troupe/gateway/interface/options.hpp>
+
 #include "gateway/node_interface.hpp"
 #include "gateway/protocol.hpp"
 #include "net/tls_server.hpp"

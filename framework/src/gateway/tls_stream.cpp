@@ -1,9 +1,9 @@
+#include "gateway/tls_stream.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include <kj/debug.h>
-
-#include "gateway/tls_stream.hpp"
 
 namespace troupe::gateway {
 

@@ -1,9 +1,10 @@
+#include "gateway/tokens.hpp"
+
 #include <cstddef>
 #include <map>
 #include <sstream>
 
 #include <troupe/base/principal.hpp>
-#include "gateway/tokens.hpp"
 
 namespace troupe::gateway {
 

@@ -1,12 +1,14 @@
+#include "gateway/trace_export.hpp"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
 
-#include "base/url.hpp"
-#include "telemetry/exporters/otlp.hpp"
-#include "gateway/promise_adapter.hpp"
-#include "gateway/trace_export.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "base/url.hpp"
+#include "gateway/promise_adapter.hpp"
+#include "telemetry/exporters/otlp.hpp"
 
 namespace troupe::gateway {
 

@@ -21,8 +21,8 @@ namespace troupe::gateway {
 class trace_export {
  public:
   /// Whatever is referred to outlives it. `url`: the collector's, as the option has it.
-  trace_export(kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table, const node_interface& node,
-               const std::string& url);
+  trace_export(kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table,
+               const node_interface& node, const std::string& url);
 
   /// For ever.
   kj::Promise<void> run();

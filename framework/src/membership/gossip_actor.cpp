@@ -1,11 +1,13 @@
+#include "membership/gossip_actor.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
-#include "membership/event_log.hpp"
-#include "membership/gossip_actor.hpp"
+
 #include "membership/codec/gossip_codec.hpp"
+#include "membership/event_log.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::membership {
 
@@ -234,7 +236,8 @@ result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
 
 void gossip_actor::end_sync(membership::sync_session& session) {
   if (!session.observes) return core_.end_sync(session);
-  if (options_.role == role::observer || !join_handshake_.is_looking() || !join_handshake_.seen.made()) return;
+  if (options_.role == role::observer || !join_handshake_.is_looking() || !join_handshake_.seen.made())
+    return;
   if (const auto namesake = join_handshake_.find_namesake())
     streams_.ping(namesake->self, namesake->address);
   else
@@ -309,8 +312,7 @@ void gossip_actor::bar(error why) {
 /// Often at first: who comes to a cluster that is just starting wants what starts a moment later.
 void gossip_actor::observe_again(time_point now) {
   const auto doublings = std::min<std::size_t>(observations_.count, 10);
-  due_.set(deadline::observe,
-           now + std::min(observe_period, first_observe_pause * (1 << doublings)));
+  due_.set(deadline::observe, now + std::min(observe_period, first_observe_pause * (1 << doublings)));
   // Seeds first, then everyone they named: an observer outlives its seed.
   auto candidates = seeds_.addresses();
   for (const auto& [id, who] : join_handshake_.seen.members())
@@ -367,7 +369,8 @@ void gossip_actor::heard_from(std::vector<identity> peers) {
   post([this, peers = std::move(peers)] {
     const auto now = runtime::now();
     for (const auto& peer : peers)
-      observes() ? join_handshake_.seen.heard_from(peer, silent_from(shared_, now)) : core_.heard_from(peer, now);
+      observes() ? join_handshake_.seen.heard_from(peer, silent_from(shared_, now))
+                 : core_.heard_from(peer, now);
   });
 }
 

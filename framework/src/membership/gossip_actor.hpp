@@ -11,19 +11,19 @@
 #include <string>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/node_context.hpp"
 #include "base/deadline_set.hpp"
-#include "membership/join_handshake.hpp"
 #include "membership/gossip_options.hpp"
+#include "membership/join_handshake.hpp"
 #include "membership/keyring_manager.hpp"
 #include "membership/seed_list.hpp"
-#include "membership/sync_streams.hpp"
-#include "membership/swim/swim.hpp"
 #include "membership/swim/event_history.hpp"
+#include "membership/swim/swim.hpp"
 #include "membership/swim/worker_lag.hpp"
+#include "membership/sync_streams.hpp"
 #include "net/datagram_socket.hpp"
 #include "net/timer.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 

@@ -1,6 +1,6 @@
-#include <array>
-
 #include "membership/gossip_options.hpp"
+
+#include <array>
 
 namespace troupe::membership {
 

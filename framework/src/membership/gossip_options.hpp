@@ -8,10 +8,11 @@
 
 #include <troupe/base/option_list.hpp>
 #include <troupe/base/time.hpp>
-#include "security/keyring.hpp"
-#include <troupe/membership/swim/options.hpp>
-#include "net/socket.hpp"
 #include <troupe/membership/discovery_options.hpp>
+#include <troupe/membership/swim/options.hpp>
+
+#include "net/socket.hpp"
+#include "security/keyring.hpp"
 
 namespace troupe::membership {
 

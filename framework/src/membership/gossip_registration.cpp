@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/clock.hpp"
 #include "membership/gossip_actor.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::membership {
 

@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "membership/join_handshake.hpp"
+
+#include <utility>
 
 namespace troupe::membership {
 

@@ -7,15 +7,17 @@
 #include <cstdint>
 #include <optional>
 
-#include "runtime/node_context.hpp"
 #include <troupe/base/result.hpp>
+
 #include "membership/swim/observer_view.hpp"
+#include "runtime/node_context.hpp"
 
 namespace troupe::membership {
 
 class join_handshake {
  public:
-  join_handshake(const runtime::node_context& shared, std::size_t members_max) : seen(members_max), shared_(shared) {}
+  join_handshake(const runtime::node_context& shared, std::size_t members_max)
+      : seen(members_max), shared_(shared) {}
 
   /// The cluster from outside.
   membership::observer_view seen;

@@ -1,9 +1,10 @@
+#include "membership/keyring_manager.hpp"
+
 #include <utility>
 
+#include "os/thread.hpp"
 #include "runtime/clock.hpp"
 #include "security/keyring_file.hpp"
-#include "membership/keyring_manager.hpp"
-#include "os/thread.hpp"
 
 namespace troupe::membership {
 
@@ -19,7 +20,8 @@ std::string summary(const security::keyring& keys) {
 
 }  // namespace
 
-keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options, runtime::poster later)
+keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options,
+                                 runtime::poster later)
     : shared_(shared),
       later_(std::move(later)),
       // An observer comes and goes: the file is a member's, which keeps it itself.

@@ -1,5 +1,5 @@
-// Keeps the keys that gossip is sealed with: the rules are security::gossip_encryption's, here is what they need of
-// the world. What happens to the ring is logged, and written to a file, by a thread of its own.
+// Keeps the keys that gossip is sealed with: the rules are security::gossip_encryption's, here is what they
+// need of the world. What happens to the ring is logged, and written to a file, by a thread of its own.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/node_context.hpp"
-#include "security/gossip_encryption.hpp"
 #include "membership/gossip_options.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "security/gossip_encryption.hpp"
 
 namespace troupe::membership {
 

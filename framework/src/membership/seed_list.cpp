@@ -1,7 +1,8 @@
+#include "membership/seed_list.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "membership/seed_list.hpp"
 #include "os/thread.hpp"
 
 namespace troupe::membership {

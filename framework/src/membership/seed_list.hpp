@@ -11,10 +11,11 @@
 #include <string>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
+
 #include "membership/resolve_schedule.hpp"
+#include "runtime/pinned_actor.hpp"
 
 namespace troupe::membership {
 

@@ -1,13 +1,15 @@
+#include "membership/sync_streams.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
-#include "membership/sync_streams.hpp"
-#include "membership/codec/gossip_codec.hpp"
-#include "wire/hello.hpp"
-#include "wire/control_frame_builder.hpp"
 #include <troupe/detail/wire/stream.hpp>
+
+#include "membership/codec/gossip_codec.hpp"
+#include "runtime/clock.hpp"
+#include "wire/control_frame_builder.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::membership {
 

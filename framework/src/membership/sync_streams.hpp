@@ -16,14 +16,15 @@
 #include <string>
 #include <vector>
 
-#include "runtime/node_context.hpp"
 #include <troupe/base/principal.hpp>
 #include <troupe/base/time.hpp>
-#include "security/gossip_encryption.hpp"
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/wire/frame.hpp>
+
 #include "membership/swim/sync.hpp"
 #include "net/connection.hpp"
-#include <troupe/wire/frame.hpp>
-#include <troupe/detail/wire/message.hpp>
+#include "runtime/node_context.hpp"
+#include "security/gossip_encryption.hpp"
 
 namespace troupe::membership {
 
@@ -54,8 +55,8 @@ class sync_streams final : public net::connection::owner {
   };
 
   /// All of them outlive this. `cluster`: its hash, which an observer may learn on a stream.
-  sync_streams(const runtime::node_context& shared, security::gossip_encryption& seal, const std::uint64_t& cluster,
-               party& whose);
+  sync_streams(const runtime::node_context& shared, security::gossip_encryption& seal,
+               const std::uint64_t& cluster, party& whose);
 
   void dial(endpoint with);
   void ping(identity who, endpoint at);
@@ -108,8 +109,8 @@ class sync_streams final : public net::connection::owner {
   /// False: the link is closed, and `on` gone.
   bool send(dialled& on, const membership::sync_message& what);
   /// Errors: what is wrong, for the log.
-  result<membership::sync_message> open(security::gossip_encryption::stream& sealed, std::span<const std::byte> bytes,
-                                        std::vector<std::byte>& last_words);
+  result<membership::sync_message> open(security::gossip_encryption::stream& sealed,
+                                        std::span<const std::byte> bytes, std::vector<std::byte>& last_words);
   void end(served& on);
 
   const runtime::node_context& shared_;

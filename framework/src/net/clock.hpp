@@ -2,6 +2,7 @@
 #pragma once
 
 #include <troupe/base/time.hpp>
+
 #include "net/os_interface.hpp"
 
 namespace troupe::net {

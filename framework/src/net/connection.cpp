@@ -1,10 +1,11 @@
+#include "net/connection.hpp"
+
 #include <algorithm>
 #include <array>
 #include <span>
 #include <utility>
 
 #include "net/network_fault_injector.hpp"
-#include "net/connection.hpp"
 
 namespace troupe::net {
 
@@ -31,8 +32,9 @@ constexpr std::size_t items_unreported_bytes = 16u << 10;
 
 }  // namespace
 
-connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes, const endpoint& peer,
-           owner& told, const link_limits& limits, wire::frame_splitter::sender who)
+connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes,
+                       const endpoint& peer, owner& told, const link_limits& limits,
+                       wire::frame_splitter::sender who)
     : watched_fd(loop, std::move(fd)),
       loop_(loop),
       connection_(std::move(bytes)),
@@ -145,7 +147,7 @@ bool connection::needs_chunking(std::size_t words) const {
 }
 
 connection::sent connection::send_long(capnp::MessageBuilder& message, std::shared_ptr<const void> hold,
-                           std::uint64_t which) {
+                                       std::uint64_t which) {
   if (phase_ != phase::open) return sent::closed;
   long_.add(message, std::move(hold), which);
   catch_up_later();

@@ -16,16 +16,17 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
-#include "net/transport_socket.hpp"
-#include "net/event_loop.hpp"
 #include <troupe/net/link_limits.hpp>
-#include "net/socket.hpp"
-#include "net/watched_fd.hpp"
-#include "wire/write_batch.hpp"
-#include "wire/chunks.hpp"
 #include <troupe/wire/features.hpp>
 #include <troupe/wire/frame.hpp>
+
+#include "net/event_loop.hpp"
+#include "net/socket.hpp"
+#include "net/transport_socket.hpp"
+#include "net/watched_fd.hpp"
+#include "wire/chunks.hpp"
 #include "wire/stream_scheduler.hpp"
+#include "wire/write_batch.hpp"
 
 namespace troupe::net {
 
@@ -53,8 +54,8 @@ class connection final : public watched_fd {
   enum class phase { opening, open, closed };
 
   /// Made by a connector. `bytes` reads and writes `fd`.
-  connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes, const endpoint& peer, owner& told,
-       const link_limits& limits, wire::frame_splitter::sender who);
+  connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes, const endpoint& peer,
+             owner& told, const link_limits& limits, wire::frame_splitter::sender who);
   ~connection() override;
 
   /// Establishes the connection, then reads. Once.

@@ -1,7 +1,8 @@
+#include "net/connector.hpp"
+
 #include <limits>
 #include <utility>
 
-#include "net/connector.hpp"
 #include "net/os_interface.hpp"
 #include "net/unix_socket.hpp"
 
@@ -18,7 +19,8 @@ result<std::unique_ptr<connection>> connector::dial(const endpoint& to, connecti
   return make_link(std::move(*connecting), side::dialling, to, told);
 }
 
-std::unique_ptr<connection> connector::adopt(owned_fd fd, const endpoint& from, connection::owner& told) const {
+std::unique_ptr<connection> connector::adopt(owned_fd fd, const endpoint& from,
+                                             connection::owner& told) const {
   return make_link(std::move(fd), side::accepting, from, told);
 }
 
@@ -27,13 +29,13 @@ std::unique_ptr<transport_socket> connector::make_tcp_connection(int fd, side wh
 }
 
 std::unique_ptr<connection> connector::make_link(owned_fd fd, side which, const endpoint& peer,
-                                           connection::owner& told) const {
+                                                 connection::owner& told) const {
   using sender = wire::frame_splitter::sender;
   auto bytes = make_(fd.get(), which, peer);
   auto limits = limits_;
   if (which == side::dialling) limits.long_high_water = std::numeric_limits<std::size_t>::max();
   return std::make_unique<connection>(loop_, std::move(fd), std::move(bytes), peer, told, limits,
-                                which == side::accepting ? sender::stranger : sender::known);
+                                      which == side::accepting ? sender::stranger : sender::known);
 }
 
 }  // namespace troupe::net

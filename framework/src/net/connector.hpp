@@ -9,11 +9,12 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
-#include "net/transport_socket.hpp"
-#include "net/event_loop.hpp"
-#include "net/connection.hpp"
 #include <troupe/net/link_limits.hpp>
+
+#include "net/connection.hpp"
+#include "net/event_loop.hpp"
 #include "net/socket.hpp"
+#include "net/transport_socket.hpp"
 
 namespace troupe::net {
 
@@ -31,13 +32,15 @@ class connector {
   /// A link to `to`, not yet started: `told` hears of its opening, or of why there is none. Errors:
   /// unavailable.
   result<std::unique_ptr<connection>> dial(const endpoint& to, connection::owner& told) const;
-  /// A link over what was accepted from `from`, not yet started; for short frames until connection::introduced.
+  /// A link over what was accepted from `from`, not yet started; for short frames until
+  /// connection::introduced.
   std::unique_ptr<connection> adopt(owned_fd fd, const endpoint& from, connection::owner& told) const;
 
   static std::unique_ptr<transport_socket> make_tcp_connection(int fd, side which, const endpoint& peer);
 
  private:
-  std::unique_ptr<connection> make_link(owned_fd fd, side which, const endpoint& peer, connection::owner& told) const;
+  std::unique_ptr<connection> make_link(owned_fd fd, side which, const endpoint& peer,
+                                        connection::owner& told) const;
 
   event_loop& loop_;
   link_limits limits_;

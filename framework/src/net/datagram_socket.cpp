@@ -1,8 +1,9 @@
+#include "net/datagram_socket.hpp"
+
 #include <cerrno>
 
 #include <sys/socket.h>
 
-#include "net/datagram_socket.hpp"
 #include "net/network_fault_injector.hpp"
 
 namespace troupe::net {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "net/event_loop.hpp"
 #include "net/socket.hpp"
 #include "net/watched_fd.hpp"

@@ -1,8 +1,9 @@
+#include "net/event_loop.hpp"
+
 #include <algorithm>
 
-#include "net/event_loop.hpp"
-#include "net/network_fault_injector.hpp"
 #include "net/connection.hpp"
+#include "net/network_fault_injector.hpp"
 
 namespace troupe::net {
 

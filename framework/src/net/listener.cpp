@@ -1,9 +1,9 @@
+#include "net/listener.hpp"
+
 #include <cerrno>
 
 #include <fcntl.h>
 #include <sys/socket.h>
-
-#include "net/listener.hpp"
 
 namespace troupe::net {
 

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "net/event_loop.hpp"
 #include "net/socket.hpp"
 #include "net/timer.hpp"

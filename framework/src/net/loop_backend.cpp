@@ -1,8 +1,9 @@
+#include "net/loop_backend.hpp"
+
 #include <thread>
 #include <utility>
 
 #include "os/fatal.hpp"
-#include "net/loop_backend.hpp"
 
 namespace troupe::net {
 

@@ -1,9 +1,10 @@
+#include "net/network_fault_injector.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/glob.hpp"
 #include "net/clock.hpp"
-#include "net/network_fault_injector.hpp"
 #include "wire/hello.hpp"
 
 namespace troupe::net {
@@ -25,7 +26,8 @@ std::string name_in_hello(const wire::frame& first) {
 
 }  // namespace
 
-network_fault_injector::network_fault_injector(event_loop& loop) : loop_(loop), random_(to_micros(now().time_since_epoch())) {}
+network_fault_injector::network_fault_injector(event_loop& loop)
+    : loop_(loop), random_(to_micros(now().time_since_epoch())) {}
 
 void network_fault_injector::set(const std::string& name, const endpoint& address, const link_fault& what) {
   if (what == link_fault{}) return end(name);
@@ -79,7 +81,8 @@ bool network_fault_injector::hold_end(connection& of) {
   return true;
 }
 
-bool network_fault_injector::hold(datagram_socket& of, std::span<const std::byte> packet, const endpoint& from) {
+bool network_fault_injector::hold(datagram_socket& of, std::span<const std::byte> packet,
+                                  const endpoint& from) {
   const auto fault = fault_of({}, from);
   if (loses(fault)) return true;
   if (fault.delay <= 0s) return false;

@@ -13,9 +13,10 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include "net/datagram_socket.hpp"
-#include "net/connection.hpp"
 #include <troupe/net/link_fault.hpp>
+
+#include "net/connection.hpp"
+#include "net/datagram_socket.hpp"
 #include "net/timer.hpp"
 
 namespace troupe::net {

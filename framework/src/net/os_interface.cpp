@@ -1,3 +1,5 @@
+#include "net/os_interface.hpp"
+
 #include <algorithm>
 #include <ctime>
 #include <thread>
@@ -5,7 +7,6 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "net/os_interface.hpp"
 #include "net/tcp_transport_socket.hpp"
 #include "net/watched_fd.hpp"
 
@@ -58,7 +59,8 @@ class linux_kernel final : public os_interface {
   std::unique_ptr<transport_socket> bytes_of(int fd, side which) override {
     using state = tcp_transport_socket::state;
     if (which == side::dialling) return std::make_unique<tcp_transport_socket>(fd, state::connecting);
-    return std::make_unique<tcp_transport_socket>(fd, state::connected, tcp_transport_socket::arrivals::noted);
+    return std::make_unique<tcp_transport_socket>(fd, state::connected,
+                                                  tcp_transport_socket::arrivals::noted);
   }
   void watch(watched_fd& which, readiness what, bool wanted) override {
     if (wanted)

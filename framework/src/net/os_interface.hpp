@@ -12,8 +12,9 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include "net/transport_socket.hpp"
+
 #include "net/socket.hpp"
+#include "net/transport_socket.hpp"
 
 namespace troupe::net {
 

@@ -1,3 +1,5 @@
+#include "net/socket.hpp"
+
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -10,7 +12,6 @@
 
 #include "net/os_interface.hpp"
 #include "net/unix_socket.hpp"
-#include "net/socket.hpp"
 
 namespace troupe::net {
 

@@ -1,3 +1,5 @@
+#include "net/tcp_transport_socket.hpp"
+
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -8,9 +10,8 @@
 #include <sys/socket.h>
 
 #include "net/clock.hpp"
-#include "net/unix_socket.hpp"
 #include "net/socket.hpp"
-#include "net/tcp_transport_socket.hpp"
+#include "net/unix_socket.hpp"
 
 namespace troupe::net {
 

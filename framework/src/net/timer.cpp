@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "net/timer.hpp"
+
+#include <utility>
 
 namespace troupe::net {
 

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include <troupe/base/time.hpp>
+
 #include "net/event_loop.hpp"
 #include "net/watched_fd.hpp"
 

@@ -1,3 +1,5 @@
+#include "net/tls.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -8,7 +10,6 @@
 #include <openssl/ssl.h>
 
 #include "net/connector.hpp"
-#include "net/tls.hpp"
 #include "net/tls_certificates.hpp"
 #include "net/tls_transport_socket.hpp"
 

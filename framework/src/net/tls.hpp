@@ -26,12 +26,13 @@
 #include <vector>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/net/tls_mode.hpp>
+
+#include "net/transport_socket.hpp"
 #include "security/cipher.hpp"
 #include "security/credentials.hpp"
 #include "security/key.hpp"
 #include "security/keyring.hpp"
-#include "net/transport_socket.hpp"
-#include <troupe/net/tls_mode.hpp>
 
 struct ssl_ctx_st;     // OpenSSL's SSL_CTX
 struct bio_method_st;  // and BIO_METHOD

@@ -1,3 +1,5 @@
+#include "net/tls_certificates.hpp"
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -5,8 +7,6 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
-
-#include "net/tls_certificates.hpp"
 
 namespace troupe::net {
 

@@ -7,6 +7,7 @@
 
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
+
 #include "security/credentials.hpp"
 
 struct ssl_ctx_st;  // OpenSSL's SSL_CTX

@@ -1,3 +1,5 @@
+#include "net/tls_server.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -6,7 +8,6 @@
 #include <openssl/ssl.h>
 
 #include "base/same_cluster.hpp"
-#include "net/tls_server.hpp"
 
 namespace troupe::net {
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "net/transport_socket.hpp"
 #include "net/tls_certificates.hpp"
+#include "net/transport_socket.hpp"
 
 namespace troupe::net {
 
@@ -23,8 +23,8 @@ class tls_server_config {
  public:
   /// Reads the server's key and chain. If `files.authority` is set, every client must present a certificate
   /// from one of those CAs that names a principal of `cluster`. Errors, naming the file: those of
-  /// `security::read_key_pair`, `security::read_authorities` and `present_certificate`; invalid_argument if the
-  /// server's certificate has expired.
+  /// `security::read_key_pair`, `security::read_authorities` and `present_certificate`; invalid_argument if
+  /// the server's certificate has expired.
   static result<tls_server_config> read(const security::certificate_files& files, std::string cluster);
 
   /// Whether a CA, as `tls_server_session::trust_anchor` identifies it, is among the trusted ones.

@@ -1,3 +1,5 @@
+#include "net/tls_transport_socket.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string_view>
@@ -9,7 +11,6 @@
 #include <openssl/x509.h>
 
 #include "net/tls_certificates.hpp"
-#include "net/tls_transport_socket.hpp"
 
 namespace troupe::net {
 
@@ -55,7 +56,7 @@ SSL_SESSION* session_of(ssl_st* by, const tls::secret& what) {
 void tls_transport_socket::free_session::operator()(ssl_st* what) const { SSL_free(what); }
 
 tls_transport_socket::tls_transport_socket(tls& shared, std::unique_ptr<transport_socket> below, side which,
-                               const endpoint& peer)
+                                           const endpoint& peer)
     : shared_(shared), below_(std::move(below)), which_(which), peer_(peer) {}
 
 tls_transport_socket::~tls_transport_socket() = default;
@@ -165,13 +166,14 @@ result<void> tls_transport_socket::take_proof() {
 void tls_transport_socket::note_refusal() {
   if (which_ != side::dialling || heard_) return;
   const auto reason = ERR_GET_REASON(ERR_peek_last_error());
-  const bool speaks_none = reason == SSL_R_WRONG_VERSION_NUMBER || reason == alert_offset + SSL_AD_ACCESS_DENIED;
+  const bool speaks_none =
+      reason == SSL_R_WRONG_VERSION_NUMBER || reason == alert_offset + SSL_AD_ACCESS_DENIED;
   if (speaks_none && shared_.try_plainly(peer_)) return void(refused_ = refusal::of_this_key);
   refused_ = with_ && shared_.try_next(peer_, *with_) ? refusal::of_this_key : refusal::of_all;
 }
 
 int tls_transport_socket::offer_secret(ssl_st* by, const evp_md_st*, const unsigned char** name,
-                                 std::size_t* name_bytes, ssl_session_st** made) {
+                                       std::size_t* name_bytes, ssl_session_st** made) {
   const auto& self = *static_cast<const tls_transport_socket*>(SSL_get_app_data(by));
   *made = nullptr;
   if (!self.with_) return 1;
@@ -182,7 +184,7 @@ int tls_transport_socket::offer_secret(ssl_st* by, const evp_md_st*, const unsig
 }
 
 int tls_transport_socket::find_secret(ssl_st* by, const unsigned char* name, std::size_t name_bytes,
-                                ssl_session_st** made) {
+                                      ssl_session_st** made) {
   auto& self = *static_cast<tls_transport_socket*>(SSL_get_app_data(by));
   const auto* const found = self.shared_.find({reinterpret_cast<const char*>(name), name_bytes});
   *made = nullptr;

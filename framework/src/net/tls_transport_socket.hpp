@@ -23,7 +23,8 @@ namespace troupe::net {
 class tls_transport_socket final : public transport_socket {
  public:
   /// `shared` outlives it. `below` carries what is encrypted.
-  tls_transport_socket(tls& shared, std::unique_ptr<transport_socket> below, side which, const endpoint& peer);
+  tls_transport_socket(tls& shared, std::unique_ptr<transport_socket> below, side which,
+                       const endpoint& peer);
   ~tls_transport_socket() override;
 
   io_result establish() override;

@@ -1,9 +1,9 @@
 // The bytes of a link: what it reads from and writes to. A link knows frames, a connection knows bytes.
 //
-// Plain TCP is one (tcp_transport_socket.hpp), TLS over it another (tls_transport_socket.hpp). It may want to read before
-// it can write and the other way round, may take some time until it is established, and may hold bytes that
-// the kernel does not know of any more. The link watches the socket for what a connection wants; a connection
-// itself never waits.
+// Plain TCP is one (tcp_transport_socket.hpp), TLS over it another (tls_transport_socket.hpp). It may want to
+// read before it can write and the other way round, may take some time until it is established, and may hold
+// bytes that the kernel does not know of any more. The link watches the socket for what a connection wants; a
+// connection itself never waits.
 #pragma once
 
 #include <cstddef>

@@ -1,3 +1,5 @@
+#include "net/unix_socket.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
@@ -8,8 +10,6 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
-
-#include "net/unix_socket.hpp"
 
 namespace troupe::net {
 

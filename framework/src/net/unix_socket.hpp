@@ -9,6 +9,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
+
 #include "net/socket.hpp"
 
 namespace troupe::net {

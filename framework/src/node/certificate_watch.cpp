@@ -1,8 +1,9 @@
+#include "node/certificate_watch.hpp"
+
 #include <array>
 #include <utility>
 
 #include "runtime/clock.hpp"
-#include "node/certificate_watch.hpp"
 
 namespace troupe {
 

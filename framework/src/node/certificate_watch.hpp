@@ -9,10 +9,10 @@
 
 #include <spdlog/logger.h>
 
-#include "security/credentials.hpp"
 #include "net/event_loop.hpp"
 #include "net/timer.hpp"
 #include "net/tls.hpp"
+#include "security/credentials.hpp"
 
 namespace troupe {
 

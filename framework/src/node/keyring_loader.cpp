@@ -1,3 +1,5 @@
+#include "node/keyring_loader.hpp"
+
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -5,11 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/endpoint.hpp>
-#include "security/private_file.hpp"
+
+#include "runtime/clock.hpp"
 #include "security/keyring_file.hpp"
-#include "node/keyring_loader.hpp"
+#include "security/private_file.hpp"
 
 namespace troupe {
 
@@ -54,7 +56,8 @@ result<security::keyring> make_ring(const node_options& options) {
   if (!given) return error{given.error().code, "option gossip-key: " + given.error().text};
   if (const auto installed = made.install(*given); !installed) return installed.error();
   if (!options.keyring.empty())
-    if (const auto written = security::write_ring_file(options.keyring, made); !written) return written.error();
+    if (const auto written = security::write_ring_file(options.keyring, made); !written)
+      return written.error();
   return made;
 }
 
@@ -93,7 +96,8 @@ result<security::keyring> load_keys(node_options& options) {
   return here.empty() ? security::keyring() : security::read_ring_file(here.string());
 }
 
-result<std::optional<security::credentials>> load_certificate(node_options& options, const security::keyring& keys) {
+result<std::optional<security::credentials>> load_certificate(node_options& options,
+                                                              const security::keyring& keys) {
   auto& trust = options.trust;
   if (trust.certificate.empty()) trust.certificate = value_of(certificate_variable);
   if (trust.certificate_key.empty()) trust.certificate_key = value_of(certificate_key_variable);

@@ -5,10 +5,11 @@
 #include <filesystem>
 #include <optional>
 
+#include <troupe/config/options.hpp>
+
+#include "config/environment.hpp"
 #include "security/credentials.hpp"
 #include "security/keyring.hpp"
-#include <troupe/config/options.hpp>
-#include "config/environment.hpp"
 
 namespace troupe {
 
@@ -26,7 +27,8 @@ result<security::keyring> load_keys(node_options& options);
 /// it joins on this machine, as above. Else nothing. A member without a name, or a cluster, has the
 /// certificate's. Errors: those of security::read_credentials and check; failed_precondition for a member
 /// without `keys`, as gossip is sealed by these alone, and for a certificate of somebody else.
-result<std::optional<security::credentials>> load_certificate(node_options& options, const security::keyring& keys);
+result<std::optional<security::credentials>> load_certificate(node_options& options,
+                                                              const security::keyring& keys);
 
 /// Errors: failed_precondition for a node that others could reach, and that has nothing to know them by.
 result<void> may_listen(const node_options& options, const security::keyring& keys);

@@ -3,11 +3,12 @@
 #include <tuple>
 #include <utility>
 
-#include "runtime/clock.hpp"
+#include <troupe/node/node.hpp>
+
 #include "node/ask_actor.hpp"
 #include "node/node_impl.hpp"
-#include <troupe/node/node.hpp>
 #include "os/thread.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 
@@ -159,7 +160,9 @@ const endpoint* node::gateway_address() const { return impl_->gateway_address(ga
 
 const endpoint* node::rpc_address() const { return impl_->gateway_address(gateway::route_set::rpc); }
 
-const endpoint* node::metrics_address() const { return impl_->gateway_address(gateway::route_set::monitoring); }
+const endpoint* node::metrics_address() const {
+  return impl_->gateway_address(gateway::route_set::monitoring);
+}
 
 identity node::self() const { return impl_->shared->self; }
 

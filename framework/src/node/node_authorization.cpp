@@ -1,9 +1,11 @@
+#include "node/node_authorization.hpp"
+
 #include <utility>
 #include <vector>
 
-#include "base/did_you_mean.hpp"
 #include <troupe/node/node.hpp>
-#include "node/node_authorization.hpp"
+
+#include "base/did_you_mean.hpp"
 
 namespace troupe {
 
@@ -13,7 +15,7 @@ namespace {
 constexpr std::size_t reported_members_max = 1000;
 
 std::shared_ptr<const security::authorization_policy> parse_policy(const trust_options& trust,
-                                                                    bool has_certificate) {
+                                                                   bool has_certificate) {
   if (!has_certificate && !(trust.impersonate.empty() && trust.served_by.empty()))
     throw start_error(
         {code::failed_precondition,
@@ -42,8 +44,8 @@ node_authorization::node_authorization(const trust_options& trust, std::optional
       admits_uncertified_peers_(!certified_ || trust.tls != net::tls_mode::strict),
       log_(std::move(log)) {}
 
-result<security::authorizer> node_authorization::authorizer_for(
-    const std::string& service, const interface_descriptor& interface) const {
+result<security::authorizer> node_authorization::authorizer_for(const std::string& service,
+                                                                const interface_descriptor& interface) const {
   if (certified_ && !policy_->may_serve(short_name(*certified_), service))
     return error{code::permission_denied,
                  short_name(*certified_) + " may not serve " + service +
@@ -90,9 +92,8 @@ void node_authorization::warn_about_misspelled_rules(
                  nearest);
 }
 
-access_explanation node_authorization::explain(std::string_view principal,
-                                                            const std::string& service,
-                                                            const method_descriptor& method) const {
+access_explanation node_authorization::explain(std::string_view principal, const std::string& service,
+                                               const method_descriptor& method) const {
   if (!certified_ && principal.starts_with("node:"))
     return {true, "rules do not apply to nodes in a cluster without certificates"};
   const auto policy = policy_->policy_for(service + "." + std::string(method.name), method.allow);

@@ -1,5 +1,6 @@
-// Applies a node's authorization policy (security/authorization/authorization_policy.hpp) to the services that it hosts
-// and to the members that it calls, and warns about rules that will not do what their author expects.
+// Applies a node's authorization policy (security/authorization/authorization_policy.hpp) to the services
+// that it hosts and to the members that it calls, and warns about rules that will not do what their author
+// expects.
 #pragma once
 
 #include <map>
@@ -11,12 +12,13 @@
 
 #include <spdlog/logger.h>
 
-#include "security/authorization/authorizer.hpp"
 #include <troupe/base/principal.hpp>
-#include <troupe/membership/swim/member.hpp>
 #include <troupe/config/options.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/membership/swim/member.hpp>
+
 #include "admin/managed_node.hpp"
+#include "security/authorization/authorizer.hpp"
 
 namespace troupe {
 
@@ -31,13 +33,13 @@ class node_authorization {
   /// For a service that is about to be hosted. Warns if its rules cannot be fully enforced.
   /// Errors: permission_denied if the option `served_by` does not list this node.
   result<security::authorizer> authorizer_for(const std::string& service,
-                                               const interface_descriptor& interface) const;
+                                              const interface_descriptor& interface) const;
   /// Warns about rules that match nothing here but nearly do. A typo leaves a method unprotected.
   void warn_about_misspelled_rules(const std::map<std::string, const interface_descriptor*>& services) const;
 
   /// What the rules say about `principal` calling a method; for `troupe can`.
   access_explanation explain(std::string_view principal, const std::string& service,
-                      const method_descriptor& method) const;
+                             const method_descriptor& method) const;
 
   /// Removes the services that `served_by` forbids from what `member` advertises. Event loop only.
   void filter_services(membership::member& member);

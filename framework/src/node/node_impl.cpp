@@ -1,3 +1,5 @@
+#include "node/node_impl.hpp"
+
 #include <algorithm>
 #include <array>
 #include <random>
@@ -5,19 +7,19 @@
 
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-#include "base/name_validation.hpp"
+#include <troupe/detail/api/exception_message.hpp>
+#include <troupe/membership/swim/member.hpp>
+
 #include "admin/admin_service.hpp"
+#include "api/coroutine_host.hpp"
+#include "base/name_validation.hpp"
+#include "net/os_interface.hpp"
+#include "net/process.hpp"
 #include "node/ask_actor.hpp"
-#include "node/node_impl.hpp"
 #include "node/keyring_loader.hpp"
 #include "router/node_change.hpp"
-#include <troupe/membership/swim/member.hpp>
+#include "runtime/clock.hpp"
 #include "telemetry/logging/stderr_sink.hpp"
-#include <troupe/detail/api/exception_message.hpp>
-#include "net/process.hpp"
-#include "api/coroutine_host.hpp"
-#include "net/os_interface.hpp"
 
 namespace troupe {
 
@@ -88,7 +90,9 @@ std::vector<gateway::listening_port> listen_for_http(const gateway::options& wan
   std::vector<gateway::listening_port> ports;
   const auto require_gateway = [](const std::string& option) {
     if (gateway::start_gateway != nullptr) return;
-    throw start_error({code::unimplemented, "the option " + option + " needs the gateway, but this program was built without it; link it with troupe::gateway (pkg-config: troupe-gateway)"});
+    throw start_error({code::unimplemented, "the option " + option +
+                                                " needs the gateway, but this program was built without it; "
+                                                "link it with troupe::gateway (pkg-config: troupe-gateway)"});
   };
   if (!wanted.traces.empty()) require_gateway("traces");
   const auto open = [&](const char* option, const std::string& where, gateway::route_set what) {
@@ -134,11 +138,10 @@ node_impl::node_impl(node_options wanted) : managed_node(std::move(wanted)), sta
       .self = identity{id_of(options, *own), epoch{runtime::wall_micros()}},
       .address = advertised_address(options, sockets->bound),
       .links = options.links,
-      .connector =
-          net::connector(engine_->loop(), options.links,
-                               [tls = tls_.get()](int fd, net::side which, const endpoint& peer) {
-                                 return tls->connect(fd, which, peer);
-                               }),
+      .connector = net::connector(engine_->loop(), options.links,
+                                  [tls = tls_.get()](int fd, net::side which, const endpoint& peer) {
+                                    return tls->connect(fd, which, peer);
+                                  }),
       .keep_alive = options.keep_alive,
       .features = options.features,
       .is_private = (!keys->empty() || *own) && options.trust.tls != net::tls_mode::permissive,
@@ -261,7 +264,7 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
 }
 
 result<void> node_impl::host(const interface_descriptor& interface, const hosting& wanted,
-                              std::function<std::unique_ptr<service>()> make) {
+                             std::function<std::unique_ptr<service>()> make) {
   const auto name = wanted.name_for(interface.service);
   const auto how = hosting_of(options, name, wanted);
   if (!is_name(name, service_name_bytes_max))

@@ -9,19 +9,20 @@
 #include <string>
 #include <vector>
 
-#include "runtime/actor_runtime.hpp"
-#include "runtime/node_context.hpp"
-#include "router/router_actor.hpp"
+#include <troupe/node/node.hpp>
+
+#include "admin/managed_node.hpp"
 #include "gateway/interface/gateway_handle.hpp"
 #include "membership/gossip_actor.hpp"
-#include "telemetry/logging/call_log_buffer.hpp"
-#include "node/certificate_watch.hpp"
-#include "node/virtual_actor_registry.hpp"
-#include <troupe/node/node.hpp>
-#include "node/node_authorization.hpp"
-#include "server/server_actor.hpp"
 #include "net/tls.hpp"
-#include "admin/managed_node.hpp"
+#include "node/certificate_watch.hpp"
+#include "node/node_authorization.hpp"
+#include "node/virtual_actor_registry.hpp"
+#include "router/router_actor.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/node_context.hpp"
+#include "server/server_actor.hpp"
+#include "telemetry/logging/call_log_buffer.hpp"
 
 namespace troupe {
 
@@ -41,12 +42,19 @@ class node_impl final : public managed_node {
 
   server::server_actor& server() override { return runtime::object_of<server::server_actor>(server_); }
   router::router_actor& router() override { return runtime::object_of<router::router_actor>(router_); }
-  membership::gossip_actor& gossip() override { return runtime::object_of<membership::gossip_actor>(gossip_); }
+  membership::gossip_actor& gossip() override {
+    return runtime::object_of<membership::gossip_actor>(gossip_);
+  }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
-  std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(std::string_view service) const override { return actors.find(service); }
+  std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
+      std::string_view service) const override {
+    return actors.find(service);
+  }
   access_explanation explain_access(std::string_view principal, const std::string& service,
-                                    const method_descriptor& method) const override { return authorization_->explain(principal, service, method); }
+                                    const method_descriptor& method) const override {
+    return authorization_->explain(principal, service, method);
+  }
   time_point started() const override { return started_; }
   /// Where its gateway answers that; null: nowhere.
   const endpoint* gateway_address(gateway::route_set what) const {
@@ -75,7 +83,7 @@ class node_impl final : public managed_node {
   result<void> has_room_for(membership::service_entry another) const;
   void publish();
 
-  std::unique_ptr<net::tls> tls_;             // of all links
+  std::unique_ptr<net::tls> tls_;                   // of all links
   std::unique_ptr<certificate_watch> certificate_;  // null without one
   std::unique_ptr<runtime::actor_runtime> engine_;
   std::unique_ptr<gateway::gateway_handle> gateway_;

@@ -1,7 +1,8 @@
+#include "node/node_test_peer.hpp"
+
 #include <utility>
 
 #include "node/ask_actor.hpp"
-#include "node/node_test_peer.hpp"
 #include "node/node_impl.hpp"
 
 namespace troupe {

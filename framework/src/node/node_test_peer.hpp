@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/node/node.hpp>
+
 #include "net/event_loop.hpp"
 
 namespace troupe {

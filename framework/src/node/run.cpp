@@ -14,11 +14,12 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <troupe/node/node.hpp>
+
 #include "base/redaction.hpp"
 #include "node/node_impl.hpp"
-#include <troupe/node/node.hpp>
-#include "node/systemd_notifier.hpp"
 #include "node/shutdown_watchdog.hpp"
+#include "node/systemd_notifier.hpp"
 #include "os/fatal.hpp"
 
 namespace troupe {

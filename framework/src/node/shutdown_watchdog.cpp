@@ -1,4 +1,5 @@
 #include "node/shutdown_watchdog.hpp"
+
 #include "os/thread.hpp"
 
 namespace troupe {

@@ -1,3 +1,5 @@
+#include "node/systemd_notifier.hpp"
+
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -9,8 +11,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/systemd_notifier.hpp"
-
 namespace troupe {
 
 namespace {
@@ -20,8 +20,8 @@ std::string_view environment_variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
-/// Sends one datagram to NOTIFY_SOCKET, by systemd's notification protocol. A failure is ignored: systemd then acts on
-/// its own timeout, and reports that.
+/// Sends one datagram to NOTIFY_SOCKET, by systemd's notification protocol. A failure is ignored: systemd
+/// then acts on its own timeout, and reports that.
 void send_notification(std::string_view message) {
   const auto path = environment_variable("NOTIFY_SOCKET");
   sockaddr_un address{};

@@ -1,3 +1,5 @@
+#include "node/virtual_actor_registry.hpp"
+
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
@@ -8,10 +10,10 @@
 #include <unistd.h>
 
 #include <troupe/detail/runtime/blocking.hpp>
+
+#include "node/node_impl.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/rate_limited_logger.hpp"
-#include "node/node_impl.hpp"
-#include "node/virtual_actor_registry.hpp"
 
 namespace troupe {
 
@@ -45,7 +47,8 @@ sharding::presence presence_of(membership::state state) {
   return sharding::presence::left;
 }
 
-sharding::membership_snapshot view_for(const std::string& service, const membership::gossip_actor::report& seen) {
+sharding::membership_snapshot view_for(const std::string& service,
+                                       const membership::gossip_actor::report& seen) {
   sharding::membership_snapshot made{.isolated = seen.isolated};
   if (!seen.joined) return made;
   for (const auto& each : seen.members) {
@@ -78,8 +81,9 @@ virtual_actors::runtime_context setting_on(node_impl& node, const std::string& s
 
 }  // namespace
 
-result<void> virtual_actor_registry::host(node_impl& on, const interface_descriptor& interface, const hosting& wanted,
-                               std::shared_ptr<storage::store> store, actor_class actors) {
+result<void> virtual_actor_registry::host(node_impl& on, const interface_descriptor& interface,
+                                          const hosting& wanted, std::shared_ptr<storage::store> store,
+                                          actor_class actors) {
   const auto name = wanted.name_for(interface.service);
   const auto how = hosting_of(on.options, name, wanted);
   if (!store) return error{code::invalid_argument, name + " needs a store: see troupe::open_store"};
@@ -101,7 +105,8 @@ result<void> virtual_actor_registry::host(node_impl& on, const interface_descrip
   return hosted;
 }
 
-std::shared_ptr<virtual_actors::activation_manager_handle> virtual_actor_registry::find(std::string_view service) const {
+std::shared_ptr<virtual_actors::activation_manager_handle> virtual_actor_registry::find(
+    std::string_view service) const {
   const std::lock_guard lock(mutex_);
   const auto found = ports_.find(service);
   return found != ports_.end() ? found->second : nullptr;
@@ -113,7 +118,8 @@ bool virtual_actor_registry::hand_over(duration limit) const {
     const std::lock_guard lock(mutex_);
     *leaving = ports_.size();
     for (const auto& [name, port] : ports_)
-      port->post([leaving](virtual_actors::activation_manager& all) { all.leave([leaving] { --*leaving; }); });
+      port->post(
+          [leaving](virtual_actors::activation_manager& all) { all.leave([leaving] { --*leaving; }); });
   }
   return runtime::poll_until([&] { return *leaving == 0; }, limit);
 }

@@ -8,6 +8,7 @@
 #include <string>
 
 #include <troupe/node/node.hpp>
+
 #include "virtual_actors/host.hpp"
 
 namespace troupe {

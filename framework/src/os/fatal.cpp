@@ -1,3 +1,5 @@
+#include "os/fatal.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -6,8 +8,6 @@
 #include <climits>
 #include <poll.h>
 #include <unistd.h>
-
-#include "os/fatal.hpp"
 
 namespace troupe::os {
 

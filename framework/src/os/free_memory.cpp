@@ -1,6 +1,6 @@
-#include <malloc.h>
-
 #include "os/free_memory.hpp"
+
+#include <malloc.h>
 
 namespace troupe::os {
 

@@ -1,9 +1,10 @@
+#include "os/process_mark.hpp"
+
 #include <atomic>
 
 #include <pthread.h>
 
 #include <troupe/base/result.hpp>
-#include "os/process_mark.hpp"
 
 namespace troupe::os {
 

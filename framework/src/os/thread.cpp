@@ -1,6 +1,6 @@
-#include <string>
-
 #include "os/thread.hpp"
+
+#include <string>
 
 namespace troupe::os {
 

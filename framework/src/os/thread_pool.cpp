@@ -1,3 +1,5 @@
+#include "os/thread_pool.hpp"
+
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -5,7 +7,6 @@
 #include <vector>
 
 #include "os/thread.hpp"
-#include "os/thread_pool.hpp"
 
 namespace troupe::os {
 

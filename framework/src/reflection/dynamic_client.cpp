@@ -10,13 +10,13 @@ dynamic_client dynamic_client::on_behalf_of(std::string principal) const {
   return copy;
 }
 
-call<capnp::AnyPointer> dynamic_client::start(const method_view& called, capnp::DynamicStruct::Reader params) const {
+call<capnp::AnyPointer> dynamic_client::start(const method_view& called,
+                                              capnp::DynamicStruct::Reader params) const {
   return {prepare(called, params), port_};
 }
 
-stream_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_stream(const method_view& called,
-                                                                       capnp::DynamicStruct::Reader params,
-                                                                       router::item_admission admit) const {
+stream_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_stream(
+    const method_view& called, capnp::DynamicStruct::Reader params, router::item_admission admit) const {
   auto prepared = prepare_streams(called, params);
   prepared->items->limit_memory(std::move(admit));
   return {std::move(prepared), port_};
@@ -33,7 +33,7 @@ exchange_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> dynamic_c
 }
 
 router::call_ptr dynamic_client::prepare_streams(const method_view& called,
-                                          capnp::DynamicStruct::Reader params) const {
+                                                 capnp::DynamicStruct::Reader params) const {
   auto made = prepare(called, params);
   router::incoming_stream::resumption resume;
   if (called.resumed_by)
@@ -43,11 +43,13 @@ router::call_ptr dynamic_client::prepare_streams(const method_view& called,
           after, item.template getAs<capnp::DynamicStruct>(items).get(at));
     };
   made->items = std::make_shared<router::incoming_stream>(
-      port_, std::move(resume), called.sent ? std::make_shared<router::client_stream_writer>(port_) : nullptr);
+      port_, std::move(resume),
+      called.sent ? std::make_shared<router::client_stream_writer>(port_) : nullptr);
   return made;
 }
 
-router::call_ptr dynamic_client::prepare(const method_view& called, capnp::DynamicStruct::Reader params) const {
+router::call_ptr dynamic_client::prepare(const method_view& called,
+                                         capnp::DynamicStruct::Reader params) const {
   auto made = prepare(called.facts);
   made->affinity = affinity_key(called, params);
   made->params().setAs<capnp::DynamicStruct>(params);

@@ -2,15 +2,16 @@
 
 #include <kj/exception.h>
 
-#include "base/escape.hpp"
+#include <troupe/affinity.hpp>
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/reflection/interface_view.hpp>
+
+#include "base/escape.hpp"
 #include "reflection/schema_nodes.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_validation.hpp"
-#include <troupe/affinity.hpp>
 #include "wire/affinity_key.hpp"
 #include "wire/annotations.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::reflection {
 

@@ -11,11 +11,12 @@
 #include <kj/encoding.h>
 #include <kj/exception.h>
 
-#include "base/did_you_mean.hpp"
+#include <troupe/detail/wire/kj_errors.hpp>
 #include <troupe/reflection/json.hpp>
+
+#include "base/did_you_mean.hpp"
 #include "reflection/json_document.hpp"
 #include "reflection/schema_text.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::reflection {
 

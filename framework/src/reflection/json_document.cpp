@@ -1,11 +1,11 @@
+#include "reflection/json_document.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
-
-#include "reflection/json_document.hpp"
 
 namespace troupe::reflection {
 

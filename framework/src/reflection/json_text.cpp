@@ -15,9 +15,10 @@
 #include <kj/debug.h>
 #include <kj/encoding.h>
 
-#include "base/json_writer.hpp"
-#include <troupe/reflection/json.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
+#include <troupe/reflection/json.hpp>
+
+#include "base/json_writer.hpp"
 
 namespace troupe::reflection {
 

@@ -1,9 +1,11 @@
+#include "reflection/redaction.hpp"
+
 #include <capnp/dynamic.h>
 #include <kj/debug.h>
 
-#include "reflection/redaction.hpp"
-#include "wire/annotations.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "wire/annotations.hpp"
 
 namespace troupe::reflection {
 

@@ -1,8 +1,8 @@
+#include "reflection/schema_nodes.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <unordered_set>
-
-#include "reflection/schema_nodes.hpp"
 
 namespace troupe::reflection {
 

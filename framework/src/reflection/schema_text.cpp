@@ -1,3 +1,5 @@
+#include "reflection/schema_text.hpp"
+
 #include <cmath>
 #include <cstddef>
 #include <optional>
@@ -8,7 +10,6 @@
 #include <capnp/schema.capnp.h>
 
 #include "base/json_writer.hpp"
-#include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
 

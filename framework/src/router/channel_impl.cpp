@@ -1,8 +1,9 @@
+#include "router/channel_impl.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "runtime/clock.hpp"
-#include "router/channel_impl.hpp"
 
 namespace troupe::router {
 
@@ -33,7 +34,8 @@ void channel_impl::intercept(outgoing_call& call) const {
     call.fail(call.failure(allowed.error().code, allowed.error().text));
 }
 
-void channel_impl::after(duration wait, std::shared_ptr<runtime::run_queue> home, std::function<void()> what) {
+void channel_impl::after(duration wait, std::shared_ptr<runtime::run_queue> home,
+                         std::function<void()> what) {
   inbox_.post(later{runtime::now() + bounded(wait), std::move(home), std::move(what), true});
 }
 

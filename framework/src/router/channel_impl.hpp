@@ -8,11 +8,12 @@
 #include <variant>
 #include <vector>
 
-#include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
-#include "os/process_mark.hpp"
+#include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/wire/frame.hpp>
+
+#include "os/process_mark.hpp"
 
 namespace troupe::router {
 

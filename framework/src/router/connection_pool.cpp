@@ -1,11 +1,12 @@
+#include "router/connection_pool.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "runtime/clock.hpp"
-#include "router/connection_pool.hpp"
 #include "wire/chunks.hpp"
-#include "wire/hello.hpp"
 #include "wire/control_frame_builder.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::router {
 
@@ -208,8 +209,8 @@ result<void> connection_pool::read_frame(peer& from, wire::frame what, time_poin
   return error{code::invalid_argument, "a frame that only the calling side may send"};
 }
 
-result<std::pair<wire::welcome, wire::feature_set>> connection_pool::agree(const peer& to, const net::connection& on,
-                                                                  const wire::message& answer) const {
+result<std::pair<wire::welcome, wire::feature_set>> connection_pool::agree(
+    const peer& to, const net::connection& on, const wire::message& answer) const {
   auto said = wire::read_welcome(answer);
   const auto agreed = said ? wire::agree(*said, shared_.introduction(), on.named()) : said.error();
   if (!agreed) return error{agreed.error().code, "refused: " + agreed.error().text};
@@ -234,7 +235,8 @@ void connection_pool::read_welcome(peer& from, const wire::message& answer, time
   listener_.on_link_up(from.id, from.features, now);
 }
 
-result<void> connection_pool::read_load_answer(const peer& from, const wire::message& message, time_point now) {
+result<void> connection_pool::read_load_answer(const peer& from, const wire::message& message,
+                                               time_point now) {
   const auto said = wire::read_load_answer(message);
   if (!said) return said.error();
   listener_.on_load(from.id, *said, now);
@@ -401,7 +403,8 @@ const char* connection_pool::check_pulse(peer& other, time_point now) {
 
 // --- What is told of it --------------------------------------------------------------------------------
 
-void connection_pool::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
+void connection_pool::collect_stats(std::vector<runtime::connection_stats>& links,
+                                    runtime::counters& counted) const {
   for (const auto& [id, other] : peers_) {
     if (!other.connection) continue;
     const auto* state = !other.welcomed ? "connecting" : other.health.pulse.silent() ? "silent" : "open";

@@ -17,20 +17,21 @@
 
 #include <capnp/message.h>
 
-#include "runtime/node_context.hpp"
-#include "runtime/connection_stats.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include "router/node_change.hpp"
-#include "router/core/link_renewal.hpp"
-#include <troupe/net/keep_alive.hpp>
-#include "net/connection.hpp"
-#include <troupe/wire/features.hpp>
-#include "wire/hello.hpp"
 #include <troupe/detail/wire/message.hpp>
+#include <troupe/net/keep_alive.hpp>
+#include <troupe/wire/features.hpp>
+
+#include "net/connection.hpp"
+#include "router/core/link_renewal.hpp"
+#include "router/node_change.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
 #include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::router {
 

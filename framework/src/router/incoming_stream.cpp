@@ -34,7 +34,8 @@ wire::message_ptr incoming_stream::take() {
   auto next = items_.take();
   if (!next) return nullptr;
   // What was read of one sender is no credit for the next.
-  if (std::exchange(noted_, next->from) != next->from) receive_window_ = streaming::receive_window(first_credit_);
+  if (std::exchange(noted_, next->from) != next->from)
+    receive_window_ = streaming::receive_window(first_credit_);
   const auto credit = receive_window_.read(wire::header_bytes + next->item->bytes());
   if (admit_)
     deferred_credit_ = credit;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <troupe/base/endpoint.hpp>
+
 #include "router/core/router_core.hpp"
 
 namespace troupe::router {

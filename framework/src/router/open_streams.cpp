@@ -1,7 +1,8 @@
+#include "router/open_streams.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "router/open_streams.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
 
 namespace troupe::router {
@@ -34,7 +35,8 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id from, 
   streams_.insert_or_assign(attempt.value, std::move(now));
 }
 
-void open_streams::begin_sending(stream& which, client_stream_writer& by, attempt_id attempt, std::size_t credit) {
+void open_streams::begin_sending(stream& which, client_stream_writer& by, attempt_id attempt,
+                                 std::size_t credit) {
   if (!which.sent) {
     which.sent = std::make_unique<streaming::replay_buffer>();
     if (which.call->traits.safety == rpc::safety::unsafe) which.sent->forget();

@@ -20,17 +20,18 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/router/channel.hpp>
+#include <troupe/detail/router/client_stream_writer.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
-#include <troupe/detail/router/client_stream_writer.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/detail/wire/stream.hpp>
+#include <troupe/wire/frame.hpp>
+
 #include "streaming/rebalancer.hpp"
 #include "streaming/replay_buffer.hpp"
 #include "streaming/resumption_policy.hpp"
-#include <troupe/detail/streaming/flow_control.hpp>
-#include <troupe/detail/wire/call.hpp>
-#include <troupe/wire/frame.hpp>
-#include <troupe/detail/wire/message.hpp>
-#include <troupe/detail/wire/stream.hpp>
 
 namespace troupe::router {
 
@@ -116,7 +117,7 @@ class open_streams {
   /// One that waits for another head.
   struct moving_stream {
     stream what;
-    std::string story;     // whom it had, behind how many items, and why no more
+    std::string story;            // whom it had, behind how many items, and why no more
     bool is_rebalancing = false;  // the call is for one new replica; if it fails, any replica will do
   };
   /// For what a stream's caller sends.

@@ -2,6 +2,7 @@
 
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
+
 #include "net/os_interface.hpp"
 
 namespace troupe::router {

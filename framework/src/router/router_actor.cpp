@@ -1,16 +1,18 @@
+#include "router/router_actor.hpp"
+
 #include <algorithm>
 #include <span>
 #include <string>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
-#include "router/core/attempt_format.hpp"
-#include "router/router_actor.hpp"
 #include <troupe/detail/wire/call.hpp>
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
+
+#include "router/core/attempt_format.hpp"
+#include "runtime/clock.hpp"
+#include "wire/control_frames.hpp"
 
 namespace troupe::router {
 
@@ -127,18 +129,18 @@ void router_actor::begin_call(call_ptr call, time_point now) {
   if (envelope.is_forwarded())
     envelope.set_level(rpc::assigned_level::draw(mix(shared_.self.epoch().value ^ mix(++traces_))));
   router::call_spec asked{.service = core_.intern(spec.service),
-                           .method = spec.numbers,
-                           .traits = spec.traits,
-                           .trace = spec.trace,
-                           .level = rpc::shedding_level(envelope.level(), spec.trace, runtime::wall_seconds()),
-                           .deadline = spec.deadline,
-                           .affinity = spec.affinity,
-                           .only = spec.only,
-                           .method_name = spec.method,
-                           .bytes = words * sizeof(capnp::word),
-                           .goes_on = streams_.resume_reason(spec),
-                           .age = age_of(spec, now),
-                           .origin = envelope.origin_hash()};
+                          .method = spec.numbers,
+                          .traits = spec.traits,
+                          .trace = spec.trace,
+                          .level = rpc::shedding_level(envelope.level(), spec.trace, runtime::wall_seconds()),
+                          .deadline = spec.deadline,
+                          .affinity = spec.affinity,
+                          .only = spec.only,
+                          .method_name = spec.method,
+                          .bytes = words * sizeof(capnp::word),
+                          .goes_on = streams_.resume_reason(spec),
+                          .age = age_of(spec, now),
+                          .origin = envelope.origin_hash()};
   if (!spec.policy.empty()) core_.declare_policy(asked.service, spec.policy);
   const auto before = actions_.size();
   const auto id = core_.begin(asked, now, actions_);
@@ -339,7 +341,7 @@ void router_actor::complete_call(call_ptr call) {
   const auto names = call->names;
   const auto told = [&](const std::string& what) {
     error_log_("the continuation of a call to " + std::string(service) + "." + std::string(method) +
-              " threw " + what);
+               " threw " + what);
   };
   try {
     outgoing_call::finish(std::move(call));

@@ -1,8 +1,8 @@
 // The router: every remote call of a node goes through it. The routing core decides; this actor translates.
 //
-// It lives on the event loop and owns the outgoing links (connection_pool.hpp), so choosing a replica, writing the
-// request, reading the answer and scoring it are one thread and no hop. Calls come in batches through its
-// port, and leave in batches: one write a link.
+// It lives on the event loop and owns the outgoing links (connection_pool.hpp), so choosing a replica,
+// writing the request, reading the answer and scoring it are one thread and no hop. Calls come in batches
+// through its port, and leave in batches: one write a link.
 #pragma once
 
 #include <atomic>
@@ -12,21 +12,22 @@
 #include <string>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/rate_limited_logger.hpp"
-#include "runtime/node_context.hpp"
-#include "runtime/connection_stats.hpp"
 #include <troupe/balancing/explanation.hpp>
-#include "router/timer_queue.hpp"
+#include <troupe/detail/router/outgoing_call.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/wire/features.hpp>
+
+#include "net/timer.hpp"
+#include "router/channel_impl.hpp"
 #include "router/connection_pool.hpp"
+#include "router/core/router_core.hpp"
 #include "router/node_change.hpp"
 #include "router/open_streams.hpp"
-#include <troupe/detail/router/outgoing_call.hpp>
-#include "router/channel_impl.hpp"
-#include "router/core/router_core.hpp"
-#include "net/timer.hpp"
-#include <troupe/wire/features.hpp>
-#include <troupe/detail/wire/message.hpp>
+#include "router/timer_queue.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/rate_limited_logger.hpp"
 
 namespace troupe::router {
 
@@ -58,12 +59,11 @@ class router_actor final : public runtime::pinned_actor,
   /// Without `method`: for the first one that was measured. `key`: of its parameters. Errors: not_found.
   void explain(std::string service, std::optional<method_id> method, std::optional<std::uint64_t> key,
                std::string declared, std::function<void(result<service_view>)> take);
-  /// A call of this node's, by its name (troupe/base/ids.hpp). Errors: invalid_argument; not_found, also for one
-  /// that was not kept.
+  /// A call of this node's, by its name (troupe/base/ids.hpp). Errors: invalid_argument; not_found, also for
+  /// one that was not kept.
   void find_call(std::string name, std::function<void(result<router::recent_call>)> take);
   /// Copies of those calls that `choose` finds, on the event loop's thread.
-  using choice_of_calls =
-      std::function<std::vector<const router::recent_call*>(const router::recent_calls&)>;
+  using choice_of_calls = std::function<std::vector<const router::recent_call*>(const router::recent_calls&)>;
   void recall(choice_of_calls choose, std::function<void(std::vector<router::recent_call>)> take);
   /// As recent_calls::open.
   void open_tap(router::tap wanted);

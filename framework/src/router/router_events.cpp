@@ -6,8 +6,9 @@
 #include <variant>
 #include <vector>
 
-#include "router/router_actor.hpp"
 #include <troupe/detail/wire/call.hpp>
+
+#include "router/router_actor.hpp"
 #include "wire/control_frames.hpp"
 
 namespace troupe::router {
@@ -56,8 +57,8 @@ void router_actor::on_link_down(node_id to, const std::string& why, time_point n
 
 void router_actor::on_congestion(node_id to, net::connection::owner::congestion what, time_point now) {
   const auto begins = what == net::connection::owner::congestion::begins;
-  core_.link_congested(to, begins ? router::router_core::congested::yes : router::router_core::congested::no, now,
-                       actions_);
+  core_.link_congested(to, begins ? router::router_core::congested::yes : router::router_core::congested::no,
+                       now, actions_);
   run_actions();
 }
 
@@ -74,7 +75,8 @@ result<void> router_actor::on_reply(node_id from, wire::message_ptr reply, time_
     what.text = failed->text;
     what.owner = failed->owner;
     what.advice = answer_.advice = failed->advice;
-    if (what.fate == retry::attempt_outcome::answered) answer_.problem = error{what.code, std::string(what.text)};
+    if (what.fate == retry::attempt_outcome::answered)
+      answer_.problem = error{what.code, std::string(what.text)};
   }
   answer_.message = std::move(reply);
   answer_.results = said->results;

@@ -2,10 +2,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/balancing/policy.hpp>
+
+#include "router/router_actor.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/rate_limited_logger.hpp"
-#include <troupe/balancing/policy.hpp>
-#include "router/router_actor.hpp"
 
 namespace troupe::router {
 
@@ -23,7 +24,7 @@ class guarded_policy final : public balancing::policy {
 
   std::string_view name() const override { return own_->name(); }
   balancing::preference pick(const balancing::candidates& among, const balancing::request& what,
-                           random_source& random) override {
+                             random_source& random) override {
     try {
       return own_->pick(among, what, random);
     } catch (const std::exception& problem) {

@@ -8,9 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/rate_limited_logger.hpp"
 #include <troupe/base/time.hpp>
+
 #include "router/channel_impl.hpp"
+#include "runtime/rate_limited_logger.hpp"
 
 namespace troupe::router {
 
@@ -44,7 +45,9 @@ class timer_queue {
   }
 
   struct comes_later {
-    bool operator()(const channel_impl::later& a, const channel_impl::later& b) const { return a.due > b.due; }
+    bool operator()(const channel_impl::later& a, const channel_impl::later& b) const {
+      return a.due > b.due;
+    }
   };
   std::priority_queue<channel_impl::later, std::vector<channel_impl::later>, comes_later> later_;
 };

@@ -1,7 +1,7 @@
+#include "rpc/annotation_table.hpp"
+
 #include <array>
 #include <utility>
-
-#include "rpc/annotation_table.hpp"
 
 namespace troupe::rpc {
 

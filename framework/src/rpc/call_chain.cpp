@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "rpc/call_chain.hpp"
+
+#include <algorithm>
 
 namespace troupe::rpc {
 

@@ -1,3 +1,5 @@
+#include "runtime/actor_runtime.hpp"
+
 #include <utility>
 
 #include <caf/atom.hpp>
@@ -6,11 +8,11 @@
 #include <caf/logger.hpp>
 #include <caf/scoped_actor.hpp>
 
-#include <troupe/detail/runtime/blocking.hpp>
-#include "runtime/actor_runtime.hpp"
 #include <troupe/base/result.hpp>
-#include "os/thread.hpp"
+#include <troupe/detail/runtime/blocking.hpp>
+
 #include "net/os_interface.hpp"
+#include "os/thread.hpp"
 
 namespace troupe::runtime {
 

@@ -9,9 +9,9 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 
-#include "runtime/scheduler_lag_monitor.hpp"
-#include "os/thread_pool.hpp"
 #include "net/event_loop.hpp"
+#include "os/thread_pool.hpp"
+#include "runtime/scheduler_lag_monitor.hpp"
 
 namespace troupe::runtime {
 

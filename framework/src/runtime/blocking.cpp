@@ -1,9 +1,12 @@
 #include <troupe/detail/runtime/blocking.hpp>
+
 #include "net/os_interface.hpp"
 
 namespace troupe::runtime {
 
-void before_blocking(const std::function<bool()>& is_ready) { net::os_interface::here().before_blocking(is_ready); }
+void before_blocking(const std::function<bool()>& is_ready) {
+  net::os_interface::here().before_blocking(is_ready);
+}
 
 void sleep_for(duration time) { net::os_interface::here().sleep(time); }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include <troupe/base/time.hpp>
+
 #include "net/clock.hpp"
 
 namespace troupe::runtime {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/principal.hpp>
+
 #include "net/connection.hpp"
 
 namespace troupe::runtime {
@@ -31,7 +32,7 @@ inline std::string proof_of(const net::connection& which) {
 }
 
 inline connection_stats report_of(const net::connection& which, std::string node, std::string address,
-                             std::string state) {
+                                  std::string state) {
   return {std::move(node),    std::move(address),     std::move(state), which.queued_bytes(),
           which.sent_bytes(), which.received_bytes(), proof_of(which)};
 }

@@ -1,6 +1,7 @@
+#include "runtime/dedicated_thread.hpp"
+
 #include <utility>
 
-#include "runtime/dedicated_thread.hpp"
 #include "os/thread.hpp"
 
 namespace troupe::runtime {

@@ -11,14 +11,15 @@
 
 #include <spdlog/logger.h>
 
-#include "runtime/actor_runtime.hpp"
 #include <troupe/base/endpoint.hpp>
-#include "base/event_counts.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
-#include "net/connector.hpp"
 #include <troupe/net/keep_alive.hpp>
 #include <troupe/net/link_limits.hpp>
+
+#include "base/event_counts.hpp"
+#include "net/connector.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "wire/hello.hpp"
 
 namespace troupe::runtime {

@@ -1,3 +1,5 @@
+#include "runtime/pinned_actor.hpp"
+
 #include <exception>
 
 #include <caf/actor_ostream.hpp>
@@ -5,9 +7,8 @@
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/send.hpp>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/clock.hpp"
 #include "os/fatal.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::runtime {
 

@@ -9,8 +9,9 @@
 
 #include <spdlog/spdlog.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/time.hpp>
+
+#include "runtime/clock.hpp"
 
 namespace troupe::runtime {
 
@@ -21,7 +22,9 @@ class rate_limited_logger {
   rate_limited_logger(std::shared_ptr<spdlog::logger> log, std::string about)
       : log_(std::move(log)), about_(std::move(about)) {}
 
-  void operator()(const std::string& problem, time_point now = runtime::now()) { (*this)(problem, *log_, now); }
+  void operator()(const std::string& problem, time_point now = runtime::now()) {
+    (*this)(problem, *log_, now);
+  }
   /// The same to another log: of the call that it is about.
   void operator()(const std::string& problem, spdlog::logger& to, time_point now = runtime::now()) {
     if (now < quiet_until_) return static_cast<void>(++left_out_);

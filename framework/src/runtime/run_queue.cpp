@@ -26,8 +26,7 @@ result<void> run_queue::run_blocking(std::function<void()> work) const {
   return {};
 }
 
-run_queue::scope::scope(std::shared_ptr<run_queue> self)
-    : outer_(std::exchange(running, std::move(self))) {}
+run_queue::scope::scope(std::shared_ptr<run_queue> self) : outer_(std::exchange(running, std::move(self))) {}
 
 run_queue::scope::~scope() { running = std::move(outer_); }
 

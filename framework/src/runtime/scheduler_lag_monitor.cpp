@@ -1,10 +1,11 @@
+#include "runtime/scheduler_lag_monitor.hpp"
+
 #include <algorithm>
 
 #include <caf/make_counted.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
 #include "runtime/clock.hpp"
-#include "runtime/scheduler_lag_monitor.hpp"
 
 namespace troupe::runtime {
 

@@ -1,3 +1,5 @@
+#include "security/certificate_authority.hpp"
+
 #include <algorithm>
 #include <array>
 #include <ctime>
@@ -10,7 +12,6 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
-#include "security/certificate_authority.hpp"
 #include "security/credentials.hpp"
 #include "security/key.hpp"
 

@@ -1,10 +1,10 @@
+#include "security/cipher.hpp"
+
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
 #include <openssl/params.h>
-
-#include "security/cipher.hpp"
 
 namespace troupe::security {
 

@@ -1,3 +1,5 @@
+#include "security/credentials.hpp"
+
 #include <algorithm>
 #include <ctime>
 #include <iterator>
@@ -10,7 +12,6 @@
 #include <openssl/x509v3.h>
 
 #include "base/name_validation.hpp"
-#include "security/credentials.hpp"
 #include "security/private_file.hpp"
 
 namespace troupe::security {

@@ -1,5 +1,6 @@
-#include "security/little_endian.hpp"
 #include "security/decrypt_errors.hpp"
+
+#include "security/little_endian.hpp"
 
 namespace troupe::security {
 

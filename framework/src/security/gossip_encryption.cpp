@@ -1,8 +1,9 @@
+#include "security/gossip_encryption.hpp"
+
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "security/gossip_encryption.hpp"
 #include "security/keyring_command.hpp"
 #include "security/little_endian.hpp"
 
@@ -31,8 +32,8 @@ std::string_view text_of(bytes_view bytes) {
 
 }  // namespace
 
-gossip_encryption::gossip_encryption(const identity& self, std::string node, const std::string& cluster, keyring keys,
-                         std::size_t members_max, owner& told)
+gossip_encryption::gossip_encryption(const identity& self, std::string node, const std::string& cluster,
+                                     keyring keys, std::size_t members_max, owner& told)
     : self_(self),
       node_(std::move(node)),
       owner_(told),
@@ -53,7 +54,7 @@ std::vector<std::byte> gossip_encryption::seal(std::vector<std::byte> packet, co
 }
 
 std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view packet, const endpoint& from,
-                                                      time_point now) {
+                                                                  time_point now) {
   if ((!on() || takes_plain_) && !looks_sealed(packet)) {
     plain_ += on() ? 1 : 0;
     return arrival{{packet.begin(), packet.end()}};
@@ -85,7 +86,7 @@ std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view pac
 }
 
 bool gossip_encryption::settle_rings(const arrival& with, const identity& sender, const endpoint& at,
-                               time_point now) {
+                                     time_point now) {
   if (with.under_retired) ++under_retired_;
   // Not for a packet to an earlier life: who repeats old packets would use up what may be told.
   if (with.whom == meant_for::this_life && (with.other_ring || with.under_retired))
@@ -159,7 +160,7 @@ std::vector<std::byte> gossip_encryption::seal(stream& on_it, std::vector<std::b
 }
 
 result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view message,
-                                                 std::vector<std::byte>& last_words) {
+                                                       std::vector<std::byte>& last_words) {
   if ((!on() || takes_plain_ || on_it.may_be_plain) && !looks_sealed(message)) {
     on_it.is_plain = true;
     return std::vector<std::byte>(message.begin(), message.end());
@@ -167,8 +168,10 @@ result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view
   const bool answering = !on_it.sent;
   opened got;
   auto how = streams_.open(message, ring_, answering ? self() : recipient::of_answer_to(*on_it.sent), got);
-  if (how == decrypt_status::accepted && got.whom == meant_for::earlier_life) how = decrypt_status::misdirected;
-  if (how == decrypt_status::accepted && got.what != content::exchange && (got.what != content::ring || answering))
+  if (how == decrypt_status::accepted && got.whom == meant_for::earlier_life)
+    how = decrypt_status::misdirected;
+  if (how == decrypt_status::accepted && got.what != content::exchange &&
+      (got.what != content::ring || answering))
     how = decrypt_status::malformed;
   if (how != decrypt_status::accepted) {
     refuse(how, "a stream", message);

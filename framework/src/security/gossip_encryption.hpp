@@ -23,12 +23,13 @@
 #include <vector>
 
 #include <troupe/base/endpoint.hpp>
-#include "base/event_counts.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include "security/keyring.hpp"
+
+#include "base/event_counts.hpp"
 #include "security/decrypt_errors.hpp"
+#include "security/keyring.hpp"
 #include "security/packet_aead.hpp"
 
 namespace troupe::security {
@@ -46,7 +47,7 @@ class gossip_encryption {
   /// `self`: this process; `node`: its name, for errors. `members_max`: how many there may be in the cluster
   /// `cluster`. `told` outlives this, and is not called before the constructor has returned.
   gossip_encryption(const identity& self, std::string node, const std::string& cluster, keyring keys,
-              std::size_t members_max, owner& told);
+                    std::size_t members_max, owner& told);
 
   /// Whether there is a key. Never again false once true.
   bool on() const { return !ring_.empty(); }
@@ -114,8 +115,8 @@ class gossip_encryption {
 
   // --- Keys ---
 
-  /// An order that was sealed by somebody with a held key: see keyring_command.hpp. `today`: seconds since 1970.
-  /// Gives what was done. Errors: unauthenticated; those of ring.
+  /// An order that was sealed by somebody with a held key: see keyring_command.hpp. `today`: seconds since
+  /// 1970. Gives what was done. Errors: unauthenticated; those of ring.
   result<std::string> obey(bytes_view order, std::uint64_t today);
   /// Forgets keys when it is time: to be called now and then. `today`: seconds since 1970.
   void look_at_age(std::uint64_t today);

@@ -1,11 +1,11 @@
+#include "security/key.hpp"
+
 #include <algorithm>
 #include <charconv>
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
-
-#include "security/key.hpp"
 
 namespace troupe::security {
 

@@ -1,10 +1,11 @@
+#include "security/keyring.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <tuple>
 #include <utility>
 
 #include <troupe/base/hash.hpp>
-#include "security/keyring.hpp"
 
 namespace troupe::security {
 
@@ -135,7 +136,7 @@ void keyring::settle() {
   std::erase_if(entries_, [&](const ring_entry& one) {
     return one.standing == key_state::held        ? ++held > keys_max
            : one.standing == key_state::forgotten ? ++forgotten > forgotten_max
-                                                 : false;
+                                                  : false;
   });
 }
 
@@ -252,8 +253,9 @@ result<keyring> parse_ring(std::string_view text) {
       return bad("line " + std::to_string(number) + ": key " + to_string(entry->id) + " is there twice");
     read.entries_.push_back(std::move(*entry));
     if (read.entries_.size() > keyring::keys_max + keyring::forgotten_max)
-      return bad("line " + std::to_string(number) + ": a ring has at most " + std::to_string(keyring::keys_max) +
-                 " keys, and the ids of " + std::to_string(keyring::forgotten_max) + " forgotten ones");
+      return bad("line " + std::to_string(number) + ": a ring has at most " +
+                 std::to_string(keyring::keys_max) + " keys, and the ids of " +
+                 std::to_string(keyring::forgotten_max) + " forgotten ones");
   }
   read.settle();
   return read;

@@ -30,6 +30,7 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
+
 #include "security/key.hpp"
 
 namespace troupe::security {

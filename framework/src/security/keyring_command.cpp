@@ -1,7 +1,7 @@
+#include "security/keyring_command.hpp"
+
 #include <algorithm>
 #include <array>
-
-#include "security/keyring_command.hpp"
 
 namespace troupe::security {
 

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include <troupe/base/result.hpp>
+
 #include "security/keyring.hpp"
 
 namespace troupe::security {

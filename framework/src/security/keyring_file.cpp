@@ -1,6 +1,7 @@
+#include "security/keyring_file.hpp"
+
 #include "base/redaction.hpp"
 #include "security/private_file.hpp"
-#include "security/keyring_file.hpp"
 
 namespace troupe::security {
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include <troupe/base/result.hpp>
+
 #include "security/keyring.hpp"
 
 namespace troupe::security {

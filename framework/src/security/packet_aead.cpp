@@ -1,9 +1,10 @@
+#include "security/packet_aead.hpp"
+
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
 #include "security/little_endian.hpp"
-#include "security/packet_aead.hpp"
 
 namespace troupe::security {
 
@@ -101,7 +102,7 @@ bytes_view packet_aead::associate(bytes_view of_header, const recipient& to) {
 }
 
 std::vector<std::byte> packet_aead::seal(const ring_entry& with, content what, const recipient& to,
-                                     std::uint32_t ring_digest, bytes_view message) {
+                                         std::uint32_t ring_digest, bytes_view message) {
   if (next_number_ == messages_per_salt) {
     salt_ = draw_salt();
     next_number_ = 0;
@@ -119,7 +120,8 @@ std::vector<std::byte> packet_aead::seal(const ring_entry& with, content what, c
   return sealed;
 }
 
-decrypt_status packet_aead::open(bytes_view sealed, const keyring& keys, const recipient& self, opened& into) {
+decrypt_status packet_aead::open(bytes_view sealed, const keyring& keys, const recipient& self,
+                                 opened& into) {
   if (!looks_sealed(sealed)) return decrypt_status::unsealed;
   if (sealed.size() < sealed_overhead_bytes) return decrypt_status::malformed;
   const auto said = read_header(sealed.data());

@@ -50,9 +50,10 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+
 #include "security/cipher.hpp"
-#include "security/replay_window.hpp"
 #include "security/keyring.hpp"
+#include "security/replay_window.hpp"
 
 namespace troupe::security {
 

@@ -1,3 +1,5 @@
+#include "security/private_file.hpp"
+
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -9,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/redaction.hpp"
-#include "security/private_file.hpp"
 
 namespace troupe::security {
 

@@ -1,7 +1,7 @@
+#include "server/backpressure_queue.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "server/backpressure_queue.hpp"
 
 namespace troupe::server {
 

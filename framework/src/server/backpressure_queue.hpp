@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+
 #include "server/peer_budget.hpp"
 
 namespace troupe::server {

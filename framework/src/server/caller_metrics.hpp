@@ -7,8 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/name_validation.hpp"
 #include <troupe/base/time.hpp>
+
+#include "base/name_validation.hpp"
 
 namespace troupe::server {
 

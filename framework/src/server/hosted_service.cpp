@@ -1,7 +1,7 @@
+#include "server/hosted_service.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "server/hosted_service.hpp"
 
 namespace troupe::server {
 

@@ -13,16 +13,17 @@
 
 #include <caf/actor.hpp>
 
-#include "runtime/dedicated_thread.hpp"
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
-#include "security/authorization/authorizer.hpp"
+#include <troupe/server/service_config.hpp>
+
 #include "admission/service_admission.hpp"
 #include "admission/stuck_detector.hpp"
 #include "base/method_metrics.hpp"
-#include <troupe/base/result.hpp>
-#include <troupe/base/time.hpp>
+#include "runtime/dedicated_thread.hpp"
+#include "security/authorization/authorizer.hpp"
 #include "server/caller_metrics.hpp"
-#include <troupe/server/service_config.hpp>
 #include "server/request_handler.hpp"
 #include "server/service_shared_state.hpp"
 
@@ -39,8 +40,8 @@ struct service_spec {
 /// One of the objects that execute its requests.
 struct service_instance {
   std::unique_ptr<runtime::dedicated_thread> thread;  // placement::thread only
-  caf::actor actor;                                 // null while it is down
-  std::shared_ptr<runtime::run_queue> queue;         // of the actor's present life
+  caf::actor actor;                                   // null while it is down
+  std::shared_ptr<runtime::run_queue> queue;          // of the actor's present life
   admission::lifecycle life;
   std::uint32_t in_flight = 0;  // requests that were given to it and are not back
   admission::stuck_detector progress;
@@ -62,7 +63,7 @@ struct hosted_service {
 
   std::vector<service_instance> instances;  // at least one
   std::uint32_t streams = 0;                // that its handlers write
-  method_metrics totals;                       // by incoming_request::method_number
+  method_metrics totals;                    // by incoming_request::method_number
   server::askers askers;
   bool stuck = false;                       // all of its live instances are
   std::function<void(result<void>)> ready;  // until its first life has begun, or failed to

@@ -1,11 +1,13 @@
+#include "server/incoming_request.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
-#include "server/incoming_request.hpp"
-#include "server/outbox.hpp"
 #include <troupe/detail/server/result_stream.hpp>
+
+#include "runtime/clock.hpp"
+#include "server/outbox.hpp"
 
 namespace troupe::server {
 

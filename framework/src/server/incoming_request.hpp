@@ -16,23 +16,24 @@
 
 #include <capnp/message.h>
 
-#include <troupe/detail/runtime/run_queue.hpp>
-#include "admission/admission_controller.hpp"
-#include "security/authorization/authorizer.hpp"
-#include "admission/request_queue.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/rpc/criticality.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
-#include <troupe/rpc/idempotency.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/streaming/flow_control.hpp>
-#include "server/peer_budget.hpp"
-#include "server/service_shared_state.hpp"
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/pool_allocator.hpp>
+#include <troupe/rpc/criticality.hpp>
+#include <troupe/rpc/idempotency.hpp>
+
+#include "admission/admission_controller.hpp"
+#include "admission/request_queue.hpp"
+#include "security/authorization/authorizer.hpp"
+#include "server/peer_budget.hpp"
+#include "server/service_shared_state.hpp"
 
 namespace troupe::server {
 
@@ -51,7 +52,7 @@ struct sender {
   identity self;
   std::string name;
   std::optional<principal> shown;  // from its certificate, or as the gateway has authenticated it
-  security::peer peer;            // the process at the other end of the connection
+  security::peer peer;             // the process at the other end of the connection
   std::string forwarded_by;        // the gateway's name; empty for a direct call
   std::shared_ptr<peer_budget> budget = nullptr;  // null for callers in this process
 };
@@ -59,7 +60,7 @@ struct sender {
 /// What the server notes of a request while it is under way. Read and written on the event loop's thread
 /// alone.
 struct request_notes {
-  client_session* from = nullptr;                // null once its link is gone
+  client_session* from = nullptr;        // null once its link is gone
   hosted_service* service = nullptr;     // null where that is not served here
   service_instance* at = nullptr;        // null until it was given to one
   incoming_request* previous = nullptr;  // of the same caller (request_list.hpp)
@@ -266,7 +267,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   std::uint32_t method_number_ = 0;
   std::shared_ptr<const sender> sender_;
   service_shared_state* shared_state_ = nullptr;  // of the service that let it in
-  std::shared_ptr<outbox> home_;      // the same
+  std::shared_ptr<outbox> home_;                  // the same
 
   wire::reply_envelope reply_;
   struct {

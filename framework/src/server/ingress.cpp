@@ -1,14 +1,16 @@
+#include "server/ingress.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "runtime/clock.hpp"
-#include "server/ingress.hpp"
-#include "net/unix_socket.hpp"
-#include "net/process.hpp"
 #include <troupe/detail/wire/call.hpp>
-#include "wire/hello.hpp"
-#include "wire/control_frames.hpp"
 #include <troupe/detail/wire/stream.hpp>
+
+#include "net/process.hpp"
+#include "net/unix_socket.hpp"
+#include "runtime/clock.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
 
 namespace troupe::server {
 
@@ -51,9 +53,8 @@ constexpr const char* key_is_retired = "its key is retired, and opens nothing bu
 
 }  // namespace
 
-ingress::ingress(const runtime::node_context& shared, const server_options& options,
-                 net::owned_fd listening, const service_table& services, request_dispatcher& desk,
-                 collaborators others)
+ingress::ingress(const runtime::node_context& shared, const server_options& options, net::owned_fd listening,
+                 const service_table& services, request_dispatcher& desk, collaborators others)
     : shared_(shared),
       options_(options),
       services_(services),
@@ -79,8 +80,7 @@ ingress::ingress(const runtime::node_context& shared, const server_options& opti
 
 void ingress::add_listener(net::owned_fd listening) {
   listeners_.push_back(std::make_unique<net::listener>(
-      loop_, std::move(listening),
-      [this](net::owned_fd fd, endpoint from) { accept(std::move(fd), from); },
+      loop_, std::move(listening), [this](net::owned_fd fd, endpoint from) { accept(std::move(fd), from); },
       [this] {
         ++counted_.turned_away;
         complain_("one was turned away: this process has no file descriptors left (ulimit -n)");
@@ -182,8 +182,7 @@ void ingress::on_unfinished(net::connection& which, std::size_t bytes) {
   // An overtaken link must wait from now on. After one more read it would be the largest again.
   for (const auto& overtaken : largest_before)
     if (overtaken.bytes > 0) apply_backpressure(connections_.at(overtaken.link));
-  if (which.proven() == net::proof::retired_key && bytes > retired_bytes_max)
-    which.close(key_is_retired);
+  if (which.proven() == net::proof::retired_key && bytes > retired_bytes_max) which.close(key_is_retired);
 }
 
 void ingress::close_overdue(time_point now) {
@@ -228,9 +227,10 @@ void ingress::say_go_away(const std::string& why) {
 }
 
 std::size_t ingress::still_sending() const {
-  return static_cast<std::size_t>(std::count_if(connections_.begin(), connections_.end(), [](const auto& each) {
-    return each.second.who.node != nullptr && each.second.connection->queued_bytes() > 0;
-  }));
+  return static_cast<std::size_t>(
+      std::count_if(connections_.begin(), connections_.end(), [](const auto& each) {
+        return each.second.who.node != nullptr && each.second.connection->queued_bytes() > 0;
+      }));
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
@@ -260,8 +260,8 @@ result<void> ingress::read_frame(link_number number, inbound& peer, wire::frame 
   if (!opened) return opened.error();
   const auto& message = (*opened)->message();
   if (peer.who.node == nullptr) return read_hello(number, peer, message);
-  if (peer.connection->proven() == net::proof::retired_key &&
-      message.kind() != wire::frame_kind::item && message.kind() != wire::frame_kind::ping)
+  if (peer.connection->proven() == net::proof::retired_key && message.kind() != wire::frame_kind::item &&
+      message.kind() != wire::frame_kind::ping)
     return error{code::unauthenticated, key_is_retired};
   switch (message.kind()) {
     case wire::frame_kind::request:
@@ -357,9 +357,9 @@ result<void> ingress::tell_load(inbound& peer, const wire::message& message, tim
   ++counted_.load_queries;
   auto* const asked = find_service(services_, query->service);
   if (asked == nullptr || asked->core.life().now() != admission::lifecycle::phase::serving) return {};
-  peer.connection->send(
-      wire::control_frame_builder(wire::load_answer{asked->spec.name, dispatcher_.load_of(*asked, peer.who, now)}),
-      when_full::refuse);
+  peer.connection->send(wire::control_frame_builder(
+                            wire::load_answer{asked->spec.name, dispatcher_.load_of(*asked, peer.who, now)}),
+                        when_full::refuse);
   return {};
 }
 
@@ -403,7 +403,7 @@ void ingress::answer_sync(link_number number, const std::vector<std::byte>& answ
 void ingress::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
   for (const auto& [number, peer] : connections_)
     links.push_back(runtime::report_of(*peer.connection, peer.who.node ? peer.who.node->name : "",
-                                     to_string(peer.from), peer.who.node ? "open" : "not introduced"));
+                                       to_string(peer.from), peer.who.node ? "open" : "not introduced"));
   counted.insert(counted.end(), {{"links_accepted", counted_.accepted},
                                  {"links_turned_away", counted_.turned_away},
                                  {"handshakes_failed", counted_.failed_handshakes},

@@ -13,26 +13,27 @@
 #include <unordered_map>
 #include <vector>
 
-#include "runtime/rate_limited_logger.hpp"
-#include "runtime/node_context.hpp"
-#include <troupe/detail/runtime/inbox.hpp>
-#include "runtime/connection_stats.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/inbox.hpp>
+#include <troupe/detail/wire/message.hpp>
+#include <troupe/server/server_options.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "net/connection.hpp"
+#include "net/listener.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "server/arrival_times.hpp"
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
 #include "server/incoming_request.hpp"
 #include "server/partial_messages.hpp"
 #include "server/peer_table.hpp"
-#include "server/request_dispatcher.hpp"
-#include <troupe/server/server_options.hpp>
 #include "server/pending_handshakes.hpp"
-#include "net/connection.hpp"
-#include "net/listener.hpp"
-#include <troupe/wire/frame.hpp>
-#include <troupe/detail/wire/message.hpp>
+#include "server/request_dispatcher.hpp"
 
 namespace troupe::server {
 

@@ -23,7 +23,9 @@ void ingress::on_output_held(net::connection& which, std::size_t bytes) {
   connections_.at(which.tag).limits.unsent.set(bytes);
 }
 
-void ingress::on_congestion(net::connection& which, congestion) { apply_backpressure(connections_.at(which.tag)); }
+void ingress::on_congestion(net::connection& which, congestion) {
+  apply_backpressure(connections_.at(which.tag));
+}
 
 void ingress::set_partial_bytes(inbound& peer, std::size_t bytes) {
   const auto before = std::exchange(peer.unfinished, bytes);

@@ -10,10 +10,11 @@
 #include <cstdint>
 #include <mutex>
 
-#include <troupe/detail/runtime/adaptive_mutex.hpp>
-#include "admission/service_time_estimator.hpp"
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/adaptive_mutex.hpp>
 #include <troupe/server/service_config.hpp>
+
+#include "admission/service_time_estimator.hpp"
 
 namespace troupe::server {
 

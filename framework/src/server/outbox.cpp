@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "server/outbox.hpp"
+
+#include <utility>
 
 namespace troupe::server {
 

@@ -9,8 +9,9 @@
 #include <vector>
 
 #include <troupe/detail/runtime/inbox.hpp>
-#include "server/incoming_request.hpp"
 #include <troupe/detail/server/result_stream.hpp>
+
+#include "server/incoming_request.hpp"
 
 namespace troupe::server {
 

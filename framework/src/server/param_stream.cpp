@@ -1,10 +1,11 @@
 #include <utility>
 
-#include "server/incoming_request.hpp"
 #include <troupe/detail/server/param_stream.hpp>
 #include <troupe/detail/server/result_stream.hpp>
-#include <troupe/wire/frame.hpp>
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "server/incoming_request.hpp"
 #include "server/peer_budget.hpp"
 
 namespace troupe::server {

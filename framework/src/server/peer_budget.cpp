@@ -1,7 +1,7 @@
+#include "server/peer_budget.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "server/peer_budget.hpp"
 
 namespace troupe::server {
 

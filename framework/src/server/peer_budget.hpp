@@ -20,8 +20,9 @@
 #include <memory>
 #include <utility>
 
-#include "admission/admission_decision.hpp"
 #include <troupe/detail/server/memory_charge.hpp>
+
+#include "admission/admission_decision.hpp"
 
 namespace troupe::server {
 

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "server/peer_table.hpp"
+
+#include <algorithm>
 
 namespace troupe::server {
 

@@ -15,9 +15,10 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/server/server_options.hpp>
+
 #include "server/partial_messages.hpp"
 #include "server/peer_budget.hpp"
-#include <troupe/server/server_options.hpp>
 
 namespace troupe::server {
 

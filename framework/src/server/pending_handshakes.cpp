@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "server/pending_handshakes.hpp"
+
+#include <algorithm>
 
 namespace troupe::server {
 

@@ -1,10 +1,12 @@
+#include "server/request_dispatcher.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/hash.hpp>
+
 #include "rpc/call_chain.hpp"
-#include "server/request_dispatcher.hpp"
+#include "runtime/clock.hpp"
 #include "wire/control_frame_builder.hpp"
 
 namespace troupe::server {
@@ -60,7 +62,7 @@ wire::failure executed(const error& why) {
 }  // namespace
 
 request_dispatcher::request_dispatcher(const runtime::node_context& shared, const server_options& options,
-                           collaborators others)
+                                       collaborators others)
     : shared_(shared),
       others_(std::move(others)),
       admission_(options.request_bytes_max, shared.self.node().value ^ shared.self.epoch().value),
@@ -80,7 +82,8 @@ void request_dispatcher::open(std::function<void()> wake, std::function<void()> 
 
 // --- On its way in -------------------------------------------------------------------------------------
 
-void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of) {
+void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, client_session& from,
+                                    hosted_service* of) {
   request->came_from(from.node);
   request->notes.from = &from;
   request->notes.service = of;
@@ -112,7 +115,8 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
   }
 }
 
-bool request_dispatcher::authorize(incoming_request& request, const sender& from, const hosted_service& service) {
+bool request_dispatcher::authorize(incoming_request& request, const sender& from,
+                                   const hosted_service& service) {
   const auto& authorizer = service.spec.authorizer;
   const auto* const method = authorizer.find(request.method().interface_id, request.method().ordinal);
   if (method == nullptr) {
@@ -142,7 +146,7 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& from
 }
 
 void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
-                          const admission::admission_decision& decision) {
+                               const admission::admission_decision& decision) {
   auto& service = *request->notes.service;
   request->admit(service.gauges, outbox_);
   request->gives_credit(streaming::stream_window::beside(streams_));
@@ -215,7 +219,8 @@ void request_dispatcher::record_completion(incoming_request& request) {
   if (yours != nullptr && !request.was_slot_released_early()) --*yours;
 }
 
-void request_dispatcher::write_load(incoming_request& request, hosted_service& service, std::uint32_t yours) const {
+void request_dispatcher::write_load(incoming_request& request, hosted_service& service,
+                                    std::uint32_t yours) const {
   const auto now = request.was_completed() ? request.completed() : runtime::now();
   auto load = admission_.report(service.core, service.served(now), yours);
   if (request.was_completed()) load.spent = request.spent();
@@ -241,7 +246,8 @@ void request_dispatcher::free_if_overdue(incoming_request& request, time_point n
   constexpr duration grace = 1s;  // whoever looks at ctx.cancelled() now and then has come back by then
   auto& notes = request.notes;
   if (notes.deferred) return;
-  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace) return;
+  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace)
+    return;
   if (!notes.service->core.mark_overdue()) return;
   request.release_slot_early();
   if (notes.from != nullptr) --notes.from->in_flight_of(notes.service);
@@ -346,8 +352,9 @@ void request_dispatcher::send_head(const stream_part& part, const client_session
   send(head.message(), to);
 }
 
-std::optional<error> request_dispatcher::refusal_of_stream(incoming_request& request, const client_session& to,
-                                                     std::size_t head_bytes) const {
+std::optional<error> request_dispatcher::refusal_of_stream(incoming_request& request,
+                                                           const client_session& to,
+                                                           std::size_t head_bytes) const {
   if (!to.features.has(wire::feature::streams))
     return error{code::unimplemented, "the release of its caller knows no streams"};
   if (streams_ > streams_max_)
@@ -378,7 +385,7 @@ void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
 }
 
 void request_dispatcher::send_end(const incoming_request& request, const std::optional<wire::failure>& why,
-                            client_session& to) const {
+                                  client_session& to) const {
   wire::reply_envelope last;
   last.answers(request.attempt());
   last.set_load(load_of(*request.notes.service, to, runtime::now()));
@@ -386,18 +393,21 @@ void request_dispatcher::send_end(const incoming_request& request, const std::op
   send_in_turn(request.attempt(), last.message(), to);
 }
 
-void request_dispatcher::send_in_turn(attempt_id of, capnp::MessageBuilder& reply, const client_session& to) const {
+void request_dispatcher::send_in_turn(attempt_id of, capnp::MessageBuilder& reply,
+                                      const client_session& to) const {
   std::vector<std::byte> frame;
   wire::append_frame(frame, reply);
   send_in_turn(of, std::move(frame), to);
 }
 
-void request_dispatcher::send_in_turn(attempt_id of, std::vector<std::byte> frames, const client_session& to) const {
+void request_dispatcher::send_in_turn(attempt_id of, std::vector<std::byte> frames,
+                                      const client_session& to) const {
   if (to.connection != nullptr) return void(to.connection->send_in_turn(of.value, std::move(frames)));
   for (auto& frame : wire::frames_in(frames)) others_.local_answer(std::move(frame));
 }
 
-rpc::load_report request_dispatcher::load_of(hosted_service& service, client_session& asking, time_point now) const {
+rpc::load_report request_dispatcher::load_of(hosted_service& service, client_session& asking,
+                                             time_point now) const {
   return admission_.report(service.core, service.served(now), asking.in_flight_of(&service));
 }
 

@@ -19,12 +19,15 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/rate_limited_logger.hpp"
-#include "runtime/node_context.hpp"
-#include "admission/admission_controller.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
+#include <troupe/server/server_options.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "admission/admission_controller.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/rate_limited_logger.hpp"
 #include "server/backpressure_queue.hpp"
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
@@ -32,8 +35,6 @@
 #include "server/outbox.hpp"
 #include "server/request_list.hpp"
 #include "server/request_log.hpp"
-#include <troupe/server/server_options.hpp>
-#include <troupe/wire/frame.hpp>
 
 namespace troupe::server {
 
@@ -46,7 +47,8 @@ class request_dispatcher {
     std::function<void(time_point)> wake_by;
   };
 
-  request_dispatcher(const runtime::node_context& shared, const server_options& options, collaborators others);
+  request_dispatcher(const runtime::node_context& shared, const server_options& options,
+                     collaborators others);
 
   /// Before the first request. `wake` brings about `answer_returned` from any thread; `left` is told, in a
   /// drain, of each request that was answered without it.
@@ -133,7 +135,8 @@ class request_dispatcher {
   std::optional<error> refusal_of_stream(incoming_request& request, const client_session& to,
                                          std::size_t head_bytes) const;
   void end_stream(std::unique_ptr<incoming_request> request);
-  void send_end(const incoming_request& request, const std::optional<wire::failure>& why, client_session& to) const;
+  void send_end(const incoming_request& request, const std::optional<wire::failure>& why,
+                client_session& to) const;
   void send_in_turn(attempt_id of, capnp::MessageBuilder& reply, const client_session& to) const;
   /// Behind whatever the stream has sent before.
   void send_in_turn(attempt_id of, std::vector<std::byte> frames, const client_session& to) const;

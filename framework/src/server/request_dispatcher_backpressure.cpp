@@ -2,8 +2,8 @@
 #include <memory>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include "base/format_bytes.hpp"
+#include "runtime/clock.hpp"
 #include "server/request_dispatcher.hpp"
 
 namespace troupe::server {
@@ -69,7 +69,8 @@ void request_dispatcher::defer_stream(const stream_part& part) {
   others_.wake_by(backpressure_.next_poll());
 }
 
-void request_dispatcher::when_readable(const std::shared_ptr<peer_budget>& budget, std::function<void()> resume) {
+void request_dispatcher::when_readable(const std::shared_ptr<peer_budget>& budget,
+                                       std::function<void()> resume) {
   backpressure_.add_reader(budget, std::move(resume), runtime::now());
   others_.wake_by(backpressure_.next_poll());
 }

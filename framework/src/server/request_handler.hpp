@@ -6,6 +6,7 @@
 #include <span>
 
 #include <troupe/base/time.hpp>
+
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {

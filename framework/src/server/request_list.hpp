@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <troupe/base/ids.hpp>
+
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {

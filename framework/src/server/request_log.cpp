@@ -1,4 +1,5 @@
 #include "server/request_log.hpp"
+
 #include <troupe/detail/wire/call.hpp>
 
 namespace troupe::server {

@@ -8,11 +8,12 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/detail/base/ring_buffer.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/base/ring_buffer.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/trace_context.hpp>
+
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {

@@ -1,9 +1,10 @@
 #include <utility>
 
-#include "runtime/clock.hpp"
-#include "server/incoming_request.hpp"
 #include <troupe/detail/server/result_stream.hpp>
 #include <troupe/wire/frame.hpp>
+
+#include "runtime/clock.hpp"
+#include "server/incoming_request.hpp"
 #include "server/peer_budget.hpp"
 
 namespace troupe::server {

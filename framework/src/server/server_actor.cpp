@@ -1,8 +1,9 @@
+#include "server/server_actor.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "runtime/clock.hpp"
-#include "server/server_actor.hpp"
 
 namespace troupe::server {
 
@@ -14,15 +15,16 @@ constexpr duration sending_interval = 2ms;
 
 }  // namespace
 
-server_actor::server_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
-               const server_options& options, net::owned_fd listening, collaborators others)
+server_actor::server_actor(caf::actor_config& config, caf::execution_unit* where,
+                           const runtime::node_context& shared, const server_options& options,
+                           net::owned_fd listening, collaborators others)
     : runtime::pinned_actor(config, where, "server"),
       loop_(shared.engine.loop()),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
       supervisor_(*this, shared),
       dispatcher_(shared, options,
-            {.local_answer = std::move(others.local_answer),
-             .wake_by = [this](time_point at) { timer_->ring_by(at); }}),
+                  {.local_answer = std::move(others.local_answer),
+                   .wake_by = [this](time_point at) { timer_->ring_by(at); }}),
       ingress_(shared, options, std::move(listening), supervisor_.services(), dispatcher_,
                std::move(others.membership)),
       stuck_after_(options.stuck_after),
@@ -60,7 +62,7 @@ void server_actor::host(service_spec what, std::function<void(result<void>)> rea
 }
 
 void server_actor::set_fault(std::string service, admission::injected_fault fault,
-                       std::function<void(result<void>)> applied) {
+                             std::function<void(result<void>)> applied) {
   post([this, service = std::move(service), fault, applied = std::move(applied)] {
     applied(supervisor_.set_fault(service, fault));
   });
@@ -157,7 +159,7 @@ void server_actor::remember() {
 }
 
 void server_actor::recall(std::uint64_t since, std::size_t most,
-                    std::function<void(std::vector<served_request>)> take) {
+                          std::function<void(std::vector<served_request>)> take) {
   post([this, since, most, take = std::move(take)] {
     const auto* const kept = dispatcher_.remembered();
     take(kept != nullptr ? kept->since(since, most) : std::vector<served_request>());

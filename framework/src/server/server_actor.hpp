@@ -16,21 +16,22 @@
 #include <string>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/node_context.hpp"
-#include <troupe/detail/runtime/inbox.hpp>
-#include "runtime/connection_stats.hpp"
-#include "admission/injected_fault.hpp"
-#include "base/deadline_set.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/inbox.hpp>
+#include <troupe/server/server_options.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "admission/injected_fault.hpp"
+#include "base/deadline_set.hpp"
+#include "net/timer.hpp"
+#include "runtime/connection_stats.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "server/hosted_service.hpp"
 #include "server/ingress.hpp"
 #include "server/request_dispatcher.hpp"
-#include <troupe/server/server_options.hpp>
 #include "server/supervisor.hpp"
-#include "net/timer.hpp"
-#include <troupe/wire/frame.hpp>
 
 namespace troupe::server {
 
@@ -43,7 +44,7 @@ class server_actor final : public runtime::pinned_actor {
   };
 
   server_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
-         const server_options& options, net::owned_fd listening, collaborators others);
+               const server_options& options, net::owned_fd listening, collaborators others);
   ~server_actor() override;
 
   // From any thread: all of it happens in a later turn of this actor.

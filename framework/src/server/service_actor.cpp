@@ -1,11 +1,12 @@
+#include "server/service_actor.hpp"
+
 #include <utility>
 #include <variant>
 
-#include "runtime/clock.hpp"
-#include "os/fatal.hpp"
-#include "server/incoming_request.hpp"
-#include "server/service_actor.hpp"
 #include "net/event_loop.hpp"
+#include "os/fatal.hpp"
+#include "runtime/clock.hpp"
+#include "server/incoming_request.hpp"
 
 namespace troupe::server {
 

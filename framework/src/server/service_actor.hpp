@@ -7,10 +7,11 @@
 #include <memory>
 #include <vector>
 
-#include "runtime/pinned_actor.hpp"
 #include <troupe/detail/runtime/run_queue.hpp>
+
 #include "admission/request_queue.hpp"
 #include "os/process_mark.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "server/incoming_request.hpp"
 #include "server/request_handler.hpp"
 #include "server/service_shared_state.hpp"

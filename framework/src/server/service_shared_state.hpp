@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include <troupe/base/time.hpp>
+
 #include "server/locked_service_time_estimator.hpp"
 
 namespace troupe::server {

@@ -1,12 +1,13 @@
+#include "server/supervisor.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include <caf/actor_system.hpp>
 
-#include "runtime/clock.hpp"
 #include "os/thread.hpp"
+#include "runtime/clock.hpp"
 #include "server/service_actor.hpp"
-#include "server/supervisor.hpp"
 
 namespace troupe::server {
 
@@ -18,7 +19,8 @@ error stopping() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
-supervisor::supervisor(runtime::pinned_actor& by, const runtime::node_context& shared) : by_(by), shared_(shared) {}
+supervisor::supervisor(runtime::pinned_actor& by, const runtime::node_context& shared)
+    : by_(by), shared_(shared) {}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
@@ -66,8 +68,8 @@ void supervisor::launch(hosted_service& service, service_instance& one) {
     return made;
   };
   one.actor = runtime::spawn_pinned<service_actor>(by_.system(), unit, request_handler_factory(make),
-                                                service.spec.how.admission_options(), service.gauges,
-                                                one.queue, flushed);
+                                                   service.spec.how.admission_options(), service.gauges,
+                                                   one.queue, flushed);
   by_.monitor(one.actor);
 }
 

@@ -11,11 +11,12 @@
 
 #include <caf/fwd.hpp>
 
-#include "runtime/pinned_actor.hpp"
-#include "runtime/node_context.hpp"
-#include "admission/injected_fault.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+
+#include "admission/injected_fault.hpp"
+#include "runtime/node_context.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "server/hosted_service.hpp"
 
 namespace troupe::server {

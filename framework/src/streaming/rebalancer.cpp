@@ -1,6 +1,6 @@
-#include <chrono>
-
 #include "streaming/rebalancer.hpp"
+
+#include <chrono>
 
 namespace troupe::streaming {
 

@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "streaming/resumption_policy.hpp"
+
+#include <utility>
 
 namespace troupe::streaming {
 

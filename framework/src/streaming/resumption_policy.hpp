@@ -8,6 +8,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+
 #include "streaming/resume_backoff.hpp"
 
 namespace troupe::streaming {

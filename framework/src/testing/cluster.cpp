@@ -7,12 +7,13 @@
 #include <unistd.h>
 
 #include <troupe/detail/runtime/blocking.hpp>
-#include "runtime/clock.hpp"
-#include "node/node_test_peer.hpp"
-#include "api/callback_awaiter.hpp"
 #include <troupe/testing/cluster.hpp>
-#include "testing/test_log.hpp"
+
+#include "api/callback_awaiter.hpp"
 #include "net/network_fault_injector.hpp"
+#include "node/node_test_peer.hpp"
+#include "runtime/clock.hpp"
+#include "testing/test_log.hpp"
 
 namespace troupe::testing {
 
@@ -307,8 +308,9 @@ bool cluster::poll(const std::function<bool()>& is_so, duration limit) {
 }
 
 task<> cluster::sleep(duration time) {
-  co_await ask<bool>(
-      [this, time](auto wake) { node_test_peer(caller()).port().after(time, nullptr, [wake] { wake(true); }); });
+  co_await ask<bool>([this, time](auto wake) {
+    node_test_peer(caller()).port().after(time, nullptr, [wake] { wake(true); });
+  });
 }
 
 void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& user) {

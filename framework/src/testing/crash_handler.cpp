@@ -1,11 +1,11 @@
+#include "testing/crash_handler.hpp"
+
 #include <array>
 #include <mutex>
 #include <utility>
 
 #include <signal.h>
 #include <unistd.h>
-
-#include "testing/crash_handler.hpp"
 
 namespace troupe::testing {
 

@@ -1,3 +1,5 @@
+#include "testing/network.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -6,7 +8,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <troupe/base/hash.hpp>
-#include "testing/network.hpp"
+
 #include "net/watched_fd.hpp"
 
 namespace troupe::testing {

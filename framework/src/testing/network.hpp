@@ -13,8 +13,8 @@
 #include <span>
 #include <string>
 
-#include "testing/sim_scheduler.hpp"
 #include "net/os_interface.hpp"
+#include "testing/sim_scheduler.hpp"
 
 namespace troupe::testing {
 

@@ -1,11 +1,13 @@
+#include "testing/sim_scheduler.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include <kj/common.h>
 
 #include <troupe/detail/runtime/run_queue.hpp>
+
 #include "testing/test_log.hpp"
-#include "testing/sim_scheduler.hpp"
 
 namespace troupe::testing {
 

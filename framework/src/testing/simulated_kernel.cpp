@@ -1,3 +1,5 @@
+#include "testing/simulated_kernel.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -5,9 +7,8 @@
 
 #include <caf/scheduler/test_coordinator.hpp>
 
-#include "runtime/actor_runtime.hpp"
-#include "testing/simulated_kernel.hpp"
 #include "net/loop_backend.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe::testing {
 

@@ -12,9 +12,10 @@
 #include <caf/actor_system_config.hpp>
 
 #include <troupe/detail/runtime/inbox.hpp>
+
+#include "net/os_interface.hpp"
 #include "testing/network.hpp"
 #include "testing/sim_scheduler.hpp"
-#include "net/os_interface.hpp"
 
 namespace troupe::testing {
 
@@ -39,9 +40,7 @@ class simulated_kernel final : public net::os_interface {
   bool take_ring(int alarm) override { return network_.take_ring(alarm); }
 
   result<net::listening_sockets> listen(const endpoint& where) override;
-  result<net::owned_fd> connect(const endpoint& to) override {
-    return net::owned_fd(network_.connect(to));
-  }
+  result<net::owned_fd> connect(const endpoint& to) override { return net::owned_fd(network_.connect(to)); }
   net::owned_fd accept(int listening, net::socket_address& peer) override;
   int send(int udp, std::span<mmsghdr> packets) override;
   int receive(int udp, std::span<mmsghdr> packets) override;

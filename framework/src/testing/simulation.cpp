@@ -2,13 +2,14 @@
 #include <stdexcept>
 
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <troupe/detail/api/exception_message.hpp>
-#include "testing/test_log.hpp"
+#include <troupe/testing/simulation.hpp>
+
 #include "testing/crash_handler.hpp"
 #include "testing/simulated_kernel.hpp"
-#include <troupe/testing/simulation.hpp>
-#include <spdlog/fmt/ranges.h>
+#include "testing/test_log.hpp"
 
 namespace troupe::testing {
 
@@ -182,8 +183,8 @@ void simulation::plan_fault(const std::shared_ptr<const disturbance>& of) {
     if (!is_up(victim) || !victims_.insert(victim).second) return;
     const auto lasts = from_seconds(to_seconds(of->lasts_max) * std::exp2(-5 * dice.unit()));
     const auto drawn = draw(of->kinds[one_below(of->kinds.size(), dice)], victim, dice);
-    record_.faults[number] =
-        timed_line(now() - sim_scheduler::beginning, name(victim), drawn.what + ", for " + format_duration(lasts));
+    record_.faults[number] = timed_line(now() - sim_scheduler::beginning, name(victim),
+                                        drawn.what + ", for " + format_duration(lasts));
     drawn.begin();
     after(lasts, [this, victim, end = drawn.end] {
       end();

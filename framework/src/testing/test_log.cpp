@@ -1,11 +1,12 @@
+#include "testing/test_log.hpp"
+
 #include <utility>
 
 #include <spdlog/details/null_mutex.h>
 #include <spdlog/sinks/base_sink.h>
 
-#include "runtime/clock.hpp"
 #include "base/glob.hpp"
-#include "testing/test_log.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::testing {
 

@@ -1,8 +1,9 @@
+#include "virtual_actors/activation.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "base/escape.hpp"
-#include "virtual_actors/activation.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -98,8 +99,7 @@ void activation::end_turn() {
   superseded_.clear();
   if (!has_unsaved_reminders()) return;
   auto unsaved = std::exchange(cold_->reminders, record_.reminders());
-  for (auto& [called, each] : cold_->reminders.by_name)
-    each.not_before = unsaved.by_name[called].not_before;
+  for (auto& [called, each] : cold_->reminders.by_name) each.not_before = unsaved.by_name[called].not_before;
   cold_->reminders_changed = false;
 }
 

@@ -18,7 +18,8 @@ namespace troupe::virtual_actors {
 class activation final : public activation_context {
  public:
   /// `in` and `counted` must outlive it.
-  activation(const runtime_context& in, totals& counted, actor_key key, sharding::shard of, sharding::term during);
+  activation(const runtime_context& in, totals& counted, actor_key key, sharding::shard of,
+             sharding::term during);
   activation(const activation&) = delete;
   ~activation();
 
@@ -64,9 +65,9 @@ class activation final : public activation_context {
   /// The activation table's.
   struct entry {
     bool is_busy = false;
-    bool is_held = false;     // it gets no further turn while its shard is closing
-    bool is_listed = true;    // it counts as live, and `by_use` holds
-    bool is_firing = false;   // a turn for its alarm waits, or is under way
+    bool is_held = false;    // it gets no further turn while its shard is closing
+    bool is_listed = true;   // it counts as live, and `by_use` holds
+    bool is_firing = false;  // a turn for its alarm waits, or is under way
     wait_list waiting;
     std::list<activation*>::iterator by_use;
     time_point used{};

@@ -1,3 +1,5 @@
+#include "virtual_actors/activation_manager.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <exception>
@@ -5,7 +7,6 @@
 #include <vector>
 
 #include <troupe/detail/api/exception_message.hpp>
-#include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -1,18 +1,20 @@
+#include "virtual_actors/activation_stats.hpp"
+
 #include <algorithm>
 #include <charconv>
 
 #include <kj/encoding.h>
 
 #include <troupe/affinity.hpp>
-#include "virtual_actors/activation_stats.hpp"
+
 #include "wire/affinity_key.hpp"
 
 namespace troupe::virtual_actors {
 
 namespace {
 
-void rank(std::vector<activation_stats::entry>& among, const activation_stats::entry& one, std::uint64_t activation_stats::entry::*by,
-          std::size_t most) {
+void rank(std::vector<activation_stats::entry>& among, const activation_stats::entry& one,
+          std::uint64_t activation_stats::entry::*by, std::size_t most) {
   const auto place =
       std::partition_point(among.begin(), among.end(), [&](const auto& each) { return each.*by >= one.*by; });
   if (place == among.end() && among.size() == most) return;
@@ -57,7 +59,8 @@ result<placed_key> read_key(const std::string& written, capnp::Type type) {
 
 }  // namespace
 
-task<activation_stats> collect_activation_stats(const activation_manager& of, const interface_descriptor& interface, std::size_t most) {
+task<activation_stats> collect_activation_stats(const activation_manager& of,
+                                                const interface_descriptor& interface, std::size_t most) {
   activation_stats found;
   for (sharding::shard which = 0; which < of.in().shards; ++which) {
     for (const auto& each : of.table().all_of(which)) {
@@ -74,7 +77,8 @@ task<activation_stats> collect_activation_stats(const activation_manager& of, co
   co_return found;
 }
 
-task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface, std::string written) {
+task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface,
+                                 std::string written) {
   const auto placed = read_key(written, key_type(interface));
   if (!placed) co_return placed.error();
   const auto& [key, shard] = *placed;

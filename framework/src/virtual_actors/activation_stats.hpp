@@ -19,7 +19,8 @@ struct activation_stats {
   std::vector<entry> busiest, largest;  // of those that live here, the first first
 };
 /// So many of each. Calls go on meanwhile.
-task<activation_stats> collect_activation_stats(const activation_manager& of, const interface_descriptor& interface, std::size_t most);
+task<activation_stats> collect_activation_stats(const activation_manager& of,
+                                                const interface_descriptor& interface, std::size_t most);
 
 /// Of one key.
 struct whereabouts {
@@ -35,6 +36,7 @@ struct whereabouts {
 };
 /// Errors: invalid_argument where `written` is no key of `interface`; the store's;
 /// data_loss.
-task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface, std::string written);
+task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface,
+                                 std::string written);
 
 }  // namespace troupe::virtual_actors

@@ -1,8 +1,8 @@
+#include "virtual_actors/activation_table.hpp"
+
 #include <algorithm>
 
 #include <tsl/robin_set.h>
-
-#include "virtual_actors/activation_table.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -1,7 +1,7 @@
+#include "virtual_actors/handoff_manager.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "virtual_actors/handoff_manager.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -1,8 +1,10 @@
+#include "virtual_actors/host.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "virtual_actors/host.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
 #include "server/incoming_request.hpp"
 
 namespace troupe::virtual_actors {
@@ -17,7 +19,8 @@ totals activation_manager_handle::counted() const {
   return counted_;
 }
 
-host::host(const interface_descriptor& of, runtime_context in, const std::shared_ptr<activation_manager_handle>& port)
+host::host(const interface_descriptor& of, runtime_context in,
+           const std::shared_ptr<activation_manager_handle>& port)
     : interface_(of), usual_(of.methods.size()), manager_(std::move(in), [port](const totals& counted) {
         const std::lock_guard lock(port->mutex_);
         port->counted_ = counted;
@@ -41,7 +44,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
                       [&ctx, &method](activation& actor) {
                         internal::context_access::set_activation(ctx, &actor);
                         return actor.object()->dispatch(ctx, method.interface_id, method.ordinal,
-                                                        internal::context_access::request(ctx).params(), internal::context_access::request(ctx).results());
+                                                        internal::context_access::request(ctx).params(),
+                                                        internal::context_access::request(ctx).results());
                       },
                   .is_wanted = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
                   .usual = &usual_[static_cast<std::size_t>(&method - interface_.methods.data())],
@@ -50,7 +54,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
     co_return ctx.fail(code::invalid_argument, "the key has " + std::to_string(call.key.text.size()) +
                                                    " bytes, and may have " +
                                                    std::to_string(actor_key::bytes_max));
-  KJ_DEFER(internal::context_access::set_activation(ctx, nullptr));  // interceptors have it when the actor may be gone
+  KJ_DEFER(internal::context_access::set_activation(
+      ctx, nullptr));  // interceptors have it when the actor may be gone
   const auto outcome = co_await manager_.take(call, request.began());
   if (const auto* const elsewhere = std::get_if<redirection>(&outcome))
     request.redirect(elsewhere->owner, elsewhere->why);

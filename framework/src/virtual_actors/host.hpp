@@ -29,7 +29,8 @@ class activation_manager_handle {
 
 class host final : public service {
  public:
-  host(const interface_descriptor& of, runtime_context in, const std::shared_ptr<activation_manager_handle>& port);
+  host(const interface_descriptor& of, runtime_context in,
+       const std::shared_ptr<activation_manager_handle>& port);
 
   const interface_descriptor& interface() const override { return interface_; }
   task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,

@@ -1,12 +1,14 @@
+#include "virtual_actors/records.hpp"
+
 #include <algorithm>
 #include <cstring>
 
 #include <capnp/schema.h>
 #include <kj/debug.h>
 
-#include "base/format_bytes.hpp"
-#include "virtual_actors/records.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "base/format_bytes.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {

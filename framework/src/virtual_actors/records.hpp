@@ -6,8 +6,9 @@
 
 #include <capnp/message.h>
 
-#include "virtual_actors/sharding/directory.hpp"
 #include <troupe/stored.capnp.h>
+
+#include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/timer_set.hpp"
 
 namespace troupe::virtual_actors {
@@ -43,6 +44,6 @@ inline constexpr std::string_view directory_suffix = "/directory";
 std::string bytes_of(const sharding::directory& what);
 /// Errors: data_loss.
 result<sharding::directory> read_directory(std::string_view bytes,
-                                            std::uint32_t shards = sharding::shard_count);
+                                           std::uint32_t shards = sharding::shard_count);
 
 }  // namespace troupe::virtual_actors

@@ -1,8 +1,9 @@
+#include "virtual_actors/reminder_service.hpp"
+
 #include <utility>
 #include <vector>
 
 #include "api/callback_awaiter.hpp"
-#include "virtual_actors/reminder_service.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -6,12 +6,13 @@
 #include <memory>
 #include <string>
 
-#include <troupe/virtual_actors/sharding/options.hpp>
-#include "virtual_actors/sharding/shards.hpp"
-#include "virtual_actors/sharding/membership_snapshot.hpp"
-#include "api/callback_awaiter.hpp"
 #include <troupe/virtual_actor.hpp>
+#include <troupe/virtual_actors/sharding/options.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
+
+#include "api/callback_awaiter.hpp"
+#include "virtual_actors/sharding/membership_snapshot.hpp"
+#include "virtual_actors/sharding/shards.hpp"
 
 namespace troupe::virtual_actors {
 

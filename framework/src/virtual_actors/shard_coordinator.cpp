@@ -1,14 +1,16 @@
+#include "virtual_actors/shard_coordinator.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "virtual_actors/records.hpp"
-#include "virtual_actors/shard_coordinator.hpp"
 
 namespace troupe::virtual_actors {
 
 using sharding::shard_status;
 
-shard_coordinator::shard_coordinator(const runtime_context& in, std::function<void(const std::vector<sharding::shard>&)> changed)
+shard_coordinator::shard_coordinator(const runtime_context& in,
+                                     std::function<void(const std::vector<sharding::shard>&)> changed)
     : in_(in), changed_(std::move(changed)), leases_(in.self, in.wall(), in.options, in.shards) {}
 
 void shard_coordinator::tick(time_point now) {
@@ -21,7 +23,8 @@ void shard_coordinator::tick(time_point now) {
 }
 
 task<> shard_coordinator::watch_members() {
-  auto seen = co_await ask<sharding::membership_snapshot>([this](auto take) { in_.ask_view(std::move(take)); });
+  auto seen =
+      co_await ask<sharding::membership_snapshot>([this](auto take) { in_.ask_view(std::move(take)); });
   leases_.see(std::move(seen), in_.now());
   tell_trouble(in_.now());
   refresh_directory();

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "virtual_actors/sharding/shard_lease_manager.hpp"
 #include "virtual_actors/runtime_context.hpp"
+#include "virtual_actors/sharding/shard_lease_manager.hpp"
 #include "virtual_actors/wait_list.hpp"
 
 namespace troupe::virtual_actors {
@@ -21,7 +21,8 @@ struct redirection {
 class shard_coordinator {
  public:
   /// `in` must outlive it. `changed` is told of each new directory, with the shards whose term here is over.
-  shard_coordinator(const runtime_context& in, std::function<void(const std::vector<sharding::shard>&)> changed);
+  shard_coordinator(const runtime_context& in,
+                    std::function<void(const std::vector<sharding::shard>&)> changed);
 
   sharding::shard_lease_manager& leases() { return leases_; }
   const sharding::shard_lease_manager& leases() const { return leases_; }

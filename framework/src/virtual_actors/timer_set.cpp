@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "virtual_actors/timer_set.hpp"
+
+#include <algorithm>
 
 namespace troupe::virtual_actors {
 

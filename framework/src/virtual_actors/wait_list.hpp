@@ -5,8 +5,8 @@
 #include <functional>
 #include <list>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 
 namespace troupe::virtual_actors {
 

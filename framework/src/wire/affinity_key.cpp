@@ -1,8 +1,9 @@
+#include "wire/affinity_key.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <optional>
 
-#include "wire/affinity_key.hpp"
 #include "wire/annotations.hpp"
 
 namespace troupe::wire {

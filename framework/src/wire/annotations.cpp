@@ -1,8 +1,9 @@
+#include "wire/annotations.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "rpc/annotation_table.hpp"
-#include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::wire {

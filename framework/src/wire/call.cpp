@@ -5,6 +5,7 @@
 #include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
+
 #include "wire/load.hpp"
 #include "wire/text.hpp"
 

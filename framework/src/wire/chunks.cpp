@@ -1,9 +1,10 @@
+#include "wire/chunks.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
 
-#include "wire/chunks.hpp"
 #include "wire/receive_buffer.hpp"
 
 namespace troupe::wire {

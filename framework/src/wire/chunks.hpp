@@ -16,8 +16,9 @@
 #include <capnp/message.h>
 
 #include <troupe/base/result.hpp>
-#include "wire/write_batch.hpp"
 #include <troupe/wire/frame.hpp>
+
+#include "wire/write_batch.hpp"
 
 namespace troupe::wire {
 

@@ -1,6 +1,8 @@
-#include <troupe/detail/wire/kj_errors.hpp>
-#include "wire/load.hpp"
 #include "wire/control_frames.hpp"
+
+#include <troupe/detail/wire/kj_errors.hpp>
+
+#include "wire/load.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::wire {

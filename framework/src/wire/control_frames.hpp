@@ -13,6 +13,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/detail/wire/message.hpp>
+
 #include "wire/control_frame_builder.hpp"
 
 namespace troupe::wire {

@@ -6,12 +6,13 @@
 
 #include <capnp/serialize.h>
 
+#include <troupe/detail/wire/pool_allocator.hpp>
+#include <troupe/wire/frame.hpp>
+
 #include "base/format_bytes.hpp"
 #include "wire/chunks.hpp"
-#include <troupe/wire/frame.hpp>
 #include "wire/hello.hpp"
 #include "wire/receive_buffer.hpp"
-#include <troupe/detail/wire/pool_allocator.hpp>
 
 namespace troupe::wire {
 

@@ -1,11 +1,13 @@
+#include "wire/hello.hpp"
+
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/same_cluster.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
-#include "wire/hello.hpp"
+
+#include "base/same_cluster.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::wire {

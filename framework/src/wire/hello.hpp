@@ -17,8 +17,8 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/wire/features.hpp>
 #include <troupe/detail/wire/message.hpp>
+#include <troupe/wire/features.hpp>
 
 namespace troupe::wire {
 

@@ -1,8 +1,8 @@
+#include "wire/load.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-
-#include "wire/load.hpp"
 
 namespace troupe::wire {
 

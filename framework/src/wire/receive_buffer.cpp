@@ -1,9 +1,10 @@
+#include "wire/receive_buffer.hpp"
+
 #include <atomic>
 
 #include <sys/mman.h>
 
 #include "wire/chunks.hpp"
-#include "wire/receive_buffer.hpp"
 
 namespace troupe::wire {
 

@@ -1,8 +1,8 @@
+#include "wire/stream_scheduler.hpp"
+
 #include <array>
 #include <span>
 #include <utility>
-
-#include "wire/stream_scheduler.hpp"
 
 namespace troupe::wire {
 

@@ -11,8 +11,8 @@
 #include <map>
 #include <vector>
 
-#include "wire/write_batch.hpp"
 #include "wire/chunks.hpp"
+#include "wire/write_batch.hpp"
 
 namespace troupe::wire {
 

@@ -8,8 +8,9 @@
 
 #include <capnp/blob.h>
 
-#include "base/name_validation.hpp"
 #include <troupe/base/result.hpp>
+
+#include "base/name_validation.hpp"
 
 namespace troupe::wire {
 
@@ -26,8 +27,8 @@ inline std::string_view reason_in(capnp::Text::Reader text) {
 
 inline error bad(std::string text) { return {code::invalid_argument, std::move(text)}; }
 
-/// What is to be a name (base/name_validation.hpp): it gets into logs and onto terminals. `what` names it in the error:
-/// "a node's name".
+/// What is to be a name (base/name_validation.hpp): it gets into logs and onto terminals. `what` names it in
+/// the error: "a node's name".
 inline result<std::string> read_name(capnp::Text::Reader text, std::size_t bytes_max, const char* what) {
   if (is_name(view_of(text), bytes_max)) return text_of(text);
   return bad(std::string(what) + " is not 1 to " + std::to_string(bytes_max) + " characters of " +

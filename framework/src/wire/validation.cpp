@@ -86,9 +86,10 @@ class pointer_walk {
     for (auto index = first; index < first + count; ++index) {
       const pointer_word pointer(segment[index]);
       if (pointer.is_null() || pointer.kind() == type::capability) continue;
-      const bool valid = pointer.kind() == type::far
-                             ? visit_far(pointer, depth)
-                             : visit_object(pointer, segment, index + 1 + static_cast<std::size_t>(pointer.offset()), depth);
+      const bool valid =
+          pointer.kind() == type::far
+              ? visit_far(pointer, depth)
+              : visit_object(pointer, segment, index + 1 + static_cast<std::size_t>(pointer.offset()), depth);
       if (!valid) return false;
     }
     return true;
@@ -100,7 +101,8 @@ class pointer_walk {
     const auto index = pointer.far_index();
     if (!claim(segment, index, pointer.is_double_far() ? 2 : 1)) return false;
     const pointer_word pad(segment[index]);
-    if (!pointer.is_double_far()) return visit_object(pad, segment, index + 1 + static_cast<std::size_t>(pad.offset()), depth);
+    if (!pointer.is_double_far())
+      return visit_object(pad, segment, index + 1 + static_cast<std::size_t>(pad.offset()), depth);
     if (pad.kind() != type::far || pad.far_segment() >= segments_.size())
       return reject(message_defect::invalid_pointer);
     return visit_object(pointer_word(segment[index + 1]), segments_[pad.far_segment()], pad.far_index(),

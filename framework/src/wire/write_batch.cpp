@@ -1,6 +1,7 @@
+#include "wire/write_batch.hpp"
+
 #include <algorithm>
 
-#include "wire/write_batch.hpp"
 #include "wire/chunks.hpp"
 
 namespace troupe::wire {

@@ -1,4 +1,6 @@
 // The table alone: even shares, and few keys that move.
+#include "balancing/policies/maglev_table.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
@@ -6,7 +8,6 @@
 
 #include <doctest/doctest.h>
 
-#include "balancing/policies/maglev_table.hpp"
 #include <troupe/base/hash.hpp>
 
 #include "balancing/replica_set_fixture.hpp"

@@ -1,6 +1,6 @@
-#include <doctest/doctest.h>
-
 #include "balancing/stats/latency_histogram.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::balancing;

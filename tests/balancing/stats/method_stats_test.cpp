@@ -1,9 +1,9 @@
 // What is learnt of the methods of one group.
+#include "balancing/stats/method_stats.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "balancing/stats/method_stats.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

@@ -1,7 +1,8 @@
 // How often a replica is thought to succeed, from how its calls end.
+#include "balancing/stats/outcome_counts.hpp"
+
 #include <doctest/doctest.h>
 
-#include "balancing/stats/outcome_counts.hpp"
 #include <troupe/base/random.hpp>
 
 using namespace troupe;

@@ -52,7 +52,7 @@ TEST_CASE("a fault of the ways between two services is met by their calls, until
 
   at.succeeds("fault office-1 --drop 100");
   REQUIRE(troupe::runtime::poll_until([&] { return has(at.troupe("members --node cart-1").out, "dead"); },
-                                    std::chrono::minutes(1), std::chrono::milliseconds(200)));
+                                      std::chrono::minutes(1), std::chrono::milliseconds(200)));
   at.succeeds("fault office-1");
   CHECK(has(at.troupe("fault office-1 --drop 20 --from nobody").err, "no other member called nobody"));
 }

@@ -8,11 +8,11 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/admin.troupe.hpp>
 
 #include "end_to_end/cluster/running_example.hpp"
 #include "hello.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -21,11 +21,11 @@
 
 #include <troupe/gateway.capnp.h>
 #include <troupe/node/node.hpp>
-#include "net/unix_socket.hpp"
 
 #include "end_to_end/cluster/running_example.hpp"
 #include "gateway/http.hpp"
 #include "hello.troupe.hpp"
+#include "net/unix_socket.hpp"
 #include "scratch_folder.hpp"
 
 namespace {

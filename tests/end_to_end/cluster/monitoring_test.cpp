@@ -12,11 +12,11 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/eventually.hpp"
 #include "desk.hpp"
 #include "gateway/http.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
+#include "runtime/eventually.hpp"
 
 namespace {
 

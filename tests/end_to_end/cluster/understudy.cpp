@@ -14,6 +14,7 @@
 
 #include <troupe/node/node.hpp>
 #include <troupe/sink.hpp>
+
 #include "server/incoming_request.hpp"
 
 using namespace troupe;
@@ -56,7 +57,8 @@ class understudy final : public service {
     if (played_.descriptor.implemented().lacks(interface_id + ordinal))
       co_return ctx.refuse(code::unimplemented, "it has no such method");
     if (!ctx.metadata("lose").empty())
-      co_return ctx.attempt() == 1 ? troupe::internal::context_access::request(ctx).abandon("lost") : ctx.fail(code::aborted, "repeated");
+      co_return ctx.attempt() == 1 ? troupe::internal::context_access::request(ctx).abandon("lost")
+                                   : ctx.fail(code::aborted, "repeated");
     if (ctx.metadata("method").empty()) co_return;
     if (ctx.metadata("method") != method->facts.name ||
         !test::reads_as(params, method->params, ctx.metadata("params")))

@@ -8,9 +8,9 @@
 
 #include <doctest/doctest.h>
 
-#include "runtime/eventually.hpp"
 #include "desk.hpp"
 #include "running_example.hpp"
+#include "runtime/eventually.hpp"
 #include "understudy.hpp"
 
 namespace troupe::test::upgrades {

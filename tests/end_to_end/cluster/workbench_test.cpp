@@ -1,4 +1,5 @@
-// The command at a day's work: its manners, new, dev and chaos. tests/end_to_end/package builds what `new` writes.
+// The command at a day's work: its manners, new, dev and chaos. tests/end_to_end/package builds what `new`
+// writes.
 #include <csignal>
 #include <cstdio>
 #include <filesystem>

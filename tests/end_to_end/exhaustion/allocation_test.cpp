@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "forked.hpp"
 #include "api/lab.hpp"
+#include "forked.hpp"
 
 using namespace troupe;
 

@@ -11,10 +11,10 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
-#include "security/key.hpp"
 #include <troupe/node/node.hpp>
 
 #include "end_to_end/partition/private_network.hpp"
+#include "security/key.hpp"
 
 namespace {
 

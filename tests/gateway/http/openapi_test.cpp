@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "gateway/http.hpp"
 #include "api/lab.hpp"
+#include "gateway/http.hpp"
 
 using namespace troupe;
 using json = nlohmann::json;

@@ -1,9 +1,9 @@
 // How errors look to clients over HTTP.
+#include "gateway/http/reply.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "gateway/http/reply.hpp"
 
 using namespace troupe;
 

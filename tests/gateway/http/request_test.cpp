@@ -1,4 +1,6 @@
 // What a request over HTTP means.
+#include "gateway/http/request.hpp"
+
 #include <string>
 #include <utility>
 #include <variant>
@@ -6,8 +8,6 @@
 
 #include <doctest/doctest.h>
 #include <kj/compat/http.h>
-
-#include "gateway/http/request.hpp"
 
 using namespace troupe;
 using namespace troupe::gateway;

@@ -1,12 +1,14 @@
 // Gossip's bytes: what goes in comes out, and nothing that anybody sends does harm.
+#include "membership/codec/gossip_codec.hpp"
+
 #include <cstring>
 #include <string>
 
 #include <doctest/doctest.h>
 
-#include "base/name_validation.hpp"
 #include <troupe/base/random.hpp>
-#include "membership/codec/gossip_codec.hpp"
+
+#include "base/name_validation.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
@@ -228,7 +230,8 @@ TEST_CASE("a message beyond a bound is refused whole") {
   CHECK(offering("", {{"x", 1, 1, {{1, 2, 3}}}}));
   CHECK(offering("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
   CHECK(offering("", std::vector<service_entry>(1025, {"x", 1, 1})));
-  CHECK(membership::decode_packet(std::vector<std::byte>(70'000), ours).error().code == code::resource_exhausted);
+  CHECK(membership::decode_packet(std::vector<std::byte>(70'000), ours).error().code ==
+        code::resource_exhausted);
   CHECK_FALSE(membership::decode_packet({}, ours));
   CHECK_FALSE(membership::decode_packet(std::vector<std::byte>(7), ours));
 }
@@ -243,7 +246,8 @@ TEST_CASE("20,000 random and mutated inputs neither crash nor get past the bound
       bytes.resize(random.below(200) * 8);
       for (auto& byte : bytes) byte = static_cast<std::byte>(random());
     } else {
-      bytes = shape == 1 ? membership::encode(sync_of(random), ours) : membership::encode(packet_of(random), ours);
+      bytes = shape == 1 ? membership::encode(sync_of(random), ours)
+                         : membership::encode(packet_of(random), ours);
       const auto flips = 1 + random.below(6);
       for (std::uint32_t i = 0; i < flips; ++i) {
         const auto place = random.below(static_cast<std::uint32_t>(bytes.size()));
@@ -253,7 +257,8 @@ TEST_CASE("20,000 random and mutated inputs neither crash nor get past the bound
       if (random.below(8) == 0) bytes.resize(random.below(static_cast<std::uint32_t>(bytes.size())));
       if (random.below(8) == 0) bytes.resize(bytes.size() / 8 * 8);
     }
-    if (const auto outcome = membership::decode_packet(bytes, ours)) check_bounds(outcome->updates, bytes.size());
+    if (const auto outcome = membership::decode_packet(bytes, ours))
+      check_bounds(outcome->updates, bytes.size());
     if (const auto outcome = membership::decode_sync(bytes, ours)) check_bounds(outcome->facts, bytes.size());
   }
 }

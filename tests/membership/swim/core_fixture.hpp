@@ -8,9 +8,8 @@
 
 #include <doctest/doctest.h>
 
-#include "membership/swim/swim.hpp"
-
 #include "facts.hpp"
+#include "membership/swim/swim.hpp"
 
 namespace troupe::membership {
 

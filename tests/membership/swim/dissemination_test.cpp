@@ -1,4 +1,6 @@
 // What is told first, and how often.
+#include "membership/swim/dissemination.hpp"
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -6,8 +8,6 @@
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/dissemination.hpp"
 
 #include "facts.hpp"
 

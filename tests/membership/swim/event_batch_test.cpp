@@ -1,9 +1,9 @@
 // Which events leave at once, and which together.
+#include "membership/swim/event_batch.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/event_batch.hpp"
 
 #include "core_fixture.hpp"
 

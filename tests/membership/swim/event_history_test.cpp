@@ -1,7 +1,7 @@
 // The last events, numbered.
-#include <doctest/doctest.h>
-
 #include "membership/swim/event_history.hpp"
+
+#include <doctest/doctest.h>
 
 #include "facts.hpp"
 

@@ -8,8 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "membership/swim/actions.hpp"
 #include <troupe/membership/swim/message.hpp>
+
+#include "membership/swim/actions.hpp"
 
 namespace troupe::membership {
 

@@ -1,10 +1,10 @@
 // Suspicions: who may raise one, who shortens it, and when it becomes a death.
+#include "membership/swim/failure_detector.hpp"
+
 #include <algorithm>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/failure_detector.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

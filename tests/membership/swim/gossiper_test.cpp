@@ -1,10 +1,10 @@
 // When news is told, to how many, and within how many bytes.
+#include "membership/swim/gossiper.hpp"
+
 #include <map>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/gossiper.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

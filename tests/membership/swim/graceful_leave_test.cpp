@@ -1,10 +1,10 @@
 // Leaving: to whom it is said, how often, and when it is over.
+#include "membership/swim/graceful_leave.hpp"
+
 #include <set>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/graceful_leave.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

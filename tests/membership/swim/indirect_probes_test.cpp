@@ -1,9 +1,9 @@
 // Pings in others' places.
+#include "membership/swim/indirect_probes.hpp"
+
 #include <cstddef>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/indirect_probes.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,4 +1,6 @@
 // Is it the others, or is it me? Isolation and roll calls.
+#include "membership/swim/isolation.hpp"
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -8,10 +10,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "membership/swim/isolation.hpp"
-#include "membership/swim/partition_check.hpp"
 
 #include "core_fixture.hpp"
+#include "membership/swim/partition_check.hpp"
 #include "step_fixture.hpp"
 
 using namespace troupe;

@@ -1,7 +1,7 @@
 // How well a node takes itself to be.
-#include <doctest/doctest.h>
-
 #include "membership/swim/local_health.hpp"
+
+#include <doctest/doctest.h>
 
 #include "core_fixture.hpp"
 

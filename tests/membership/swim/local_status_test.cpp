@@ -1,7 +1,7 @@
 // What a node says of its own condition, and how often.
-#include <doctest/doctest.h>
-
 #include "membership/swim/local_status.hpp"
+
+#include <doctest/doctest.h>
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

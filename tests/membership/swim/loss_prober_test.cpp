@@ -1,10 +1,10 @@
 // The closer look at peers that packets were lost to.
+#include "membership/swim/loss_prober.hpp"
+
 #include <map>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/loss_prober.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,12 +1,12 @@
 // Who is known, whose turn it is, and who is picked.
+#include "membership/swim/member_array.hpp"
+
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/member_array.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;

@@ -1,9 +1,9 @@
 // Everybody that a node knows, and what it holds of them.
+#include "membership/swim/member_table.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/member_table.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,11 +1,11 @@
 // What an observer sees, and believes.
+#include "membership/swim/observer_view.hpp"
+
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/observer_view.hpp"
 
 #include "core_fixture.hpp"
 

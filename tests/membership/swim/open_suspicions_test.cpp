@@ -1,9 +1,9 @@
 // The open suspicions, by their ends.
+#include "membership/swim/open_suspicions.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/open_suspicions.hpp"
 
 #include "facts.hpp"
 

@@ -1,13 +1,14 @@
 // Whose packets get lost: measured, and believed.
+#include "membership/swim/packet_loss.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "membership/swim/packet_loss.hpp"
 #include <troupe/membership/swim/message.hpp>
-#include "membership/swim/probe_history.hpp"
 
 #include "facts.hpp"
+#include "membership/swim/probe_history.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;

@@ -1,4 +1,6 @@
 // Who answers a roll call, and what follows.
+#include "membership/swim/partition_check.hpp"
+
 #include <algorithm>
 #include <map>
 #include <vector>
@@ -6,7 +8,6 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "membership/swim/partition_check.hpp"
 
 #include "facts.hpp"
 

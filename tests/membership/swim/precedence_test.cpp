@@ -1,11 +1,12 @@
 // Which claim is newer.
+#include "membership/swim/precedence.hpp"
+
 #include <algorithm>
 #include <vector>
 
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "membership/swim/precedence.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;

@@ -1,7 +1,7 @@
 // What became of the last probes.
-#include <doctest/doctest.h>
-
 #include "membership/swim/probe_history.hpp"
+
+#include <doctest/doctest.h>
 
 #include "facts.hpp"
 

@@ -1,12 +1,12 @@
 // Who is still there: probes, and how they end.
+#include "membership/swim/prober.hpp"
+
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/prober.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,12 +1,12 @@
 // Syncs at a node: who is served, and what is said to what comes in.
+#include "membership/swim/push_pull_sessions.hpp"
+
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/push_pull_sessions.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

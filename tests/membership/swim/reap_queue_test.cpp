@@ -1,7 +1,7 @@
 // When those who are gone are forgotten, and who first.
-#include <doctest/doctest.h>
-
 #include "membership/swim/reap_queue.hpp"
+
+#include <doctest/doctest.h>
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,7 +1,7 @@
 // How long an answer may take.
-#include <doctest/doctest.h>
-
 #include "membership/swim/round_trip.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::membership;

@@ -1,9 +1,9 @@
 // Joining by seeds, and finding together again.
+#include "membership/swim/seeds.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/seeds.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

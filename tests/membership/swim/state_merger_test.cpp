@@ -1,10 +1,10 @@
 // What others say, and what becomes of it.
+#include "membership/swim/state_merger.hpp"
+
 #include <memory>
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/state_merger.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

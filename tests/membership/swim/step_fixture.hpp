@@ -8,9 +8,8 @@
 
 #include <doctest/doctest.h>
 
-#include "membership/swim/swim_context.hpp"
-
 #include "facts.hpp"
+#include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
 

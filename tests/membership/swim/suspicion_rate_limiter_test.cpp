@@ -1,9 +1,9 @@
 // How many suspicions one accuser may raise.
+#include "membership/swim/suspicion_rate_limiter.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/suspicion_rate_limiter.hpp"
 
 #include "core_fixture.hpp"
 

@@ -1,7 +1,7 @@
 // How long a suspicion lasts.
-#include <doctest/doctest.h>
-
 #include "membership/swim/suspicion.hpp"
+
+#include <doctest/doctest.h>
 
 #include "facts.hpp"
 

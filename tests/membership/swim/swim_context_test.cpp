@@ -1,9 +1,9 @@
 // What parts may do: packets, news, events.
+#include "membership/swim/swim_context.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/swim_context.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

@@ -1,9 +1,9 @@
 // When a sync is due, and with whom.
+#include "membership/swim/sync_schedule.hpp"
+
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "membership/swim/sync_schedule.hpp"
 
 #include "core_fixture.hpp"
 #include "step_fixture.hpp"

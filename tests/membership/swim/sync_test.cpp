@@ -1,4 +1,6 @@
 // Syncs: two views that differ agree afterwards, at the cost of the difference, whatever the other side says.
+#include "membership/swim/sync.hpp"
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -9,7 +11,6 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "membership/swim/sync.hpp"
 
 #include "facts.hpp"
 

@@ -1,7 +1,7 @@
 // What is remembered of the forgotten.
-#include <doctest/doctest.h>
-
 #include "membership/swim/tombstones.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::membership;

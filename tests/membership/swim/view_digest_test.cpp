@@ -1,7 +1,7 @@
 // Sums that tell whether two views are the same.
-#include <doctest/doctest.h>
-
 #include "membership/swim/view_digest.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::membership;

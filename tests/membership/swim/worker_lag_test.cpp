@@ -1,7 +1,7 @@
 // How far workers lag, as a level.
-#include <doctest/doctest.h>
-
 #include "membership/swim/worker_lag.hpp"
+
+#include <doctest/doctest.h>
 
 using namespace troupe;
 using namespace troupe::membership;

@@ -1,7 +1,7 @@
 // The words for what became of an attempt.
-#include <doctest/doctest.h>
-
 #include "router/core/attempt_format.hpp"
+
+#include <doctest/doctest.h>
 
 namespace {
 

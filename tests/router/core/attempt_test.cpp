@@ -1,7 +1,7 @@
 // What the statistics, the throttle and the hedges' gate are told of an attempt.
-#include <doctest/doctest.h>
-
 #include "router/core/attempt.hpp"
+
+#include <doctest/doctest.h>
 
 #include "parts_fixture.hpp"
 
@@ -104,7 +104,9 @@ TEST_CASE("replicas that refuse for overload, or say that requests wait, are hot
   CHECK(it.echo_state().hedges.is_open(3, it.now));
   note({retry::attempt_outcome::refused, code::unavailable, "restarting", nullptr});
   CHECK(it.echo_state().hedges.is_open(3, it.now));
-  SUBCASE("refused") { note({retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr}); }
+  SUBCASE("refused") {
+    note({retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr});
+  }
   SUBCASE("waiting") {
     const rpc::load_report load{.queue_delay = 30ms, .service_time = 10ms};
     note({retry::attempt_outcome::answered, code::ok, {}, &load});
@@ -114,7 +116,9 @@ TEST_CASE("replicas that refuse for overload, or say that requests wait, are hot
 
 TEST_CASE("an answer reflects on its replica as far as that is to blame") {
   using balancing::outcome;
-  const auto how = [](retry::attempt_outcome fate, code said) { return outcome_of({fate, said, {}, nullptr}); };
+  const auto how = [](retry::attempt_outcome fate, code said) {
+    return outcome_of({fate, said, {}, nullptr});
+  };
   CHECK(how(retry::attempt_outcome::bounced, code::unavailable) == outcome::bounced);
   CHECK(how(retry::attempt_outcome::answered, code::ok) == outcome::success);
   CHECK(how(retry::attempt_outcome::answered, code::not_found) == outcome::error);

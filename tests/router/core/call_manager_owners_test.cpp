@@ -1,9 +1,8 @@
 // Calls of virtual actors, which one replica alone executes.
 #include <doctest/doctest.h>
 
-#include "virtual_actors/sharding/shards.hpp"
-
 #include "router_fixture.hpp"
+#include "virtual_actors/sharding/shards.hpp"
 
 namespace {
 
@@ -25,9 +24,10 @@ struct owner_fixture : router_fixture {
   }
   node_id asked() const { return last<transmit>().to; }
   void moved(node_id to) {
-    core.answered(last<transmit>().attempt,
-                  {.fate = retry::attempt_outcome::bounced, .code = code::unavailable, .text = "moved", .owner = to},
-                  now, out);
+    core.answered(
+        last<transmit>().attempt,
+        {.fate = retry::attempt_outcome::bounced, .code = code::unavailable, .text = "moved", .owner = to},
+        now, out);
   }
   /// Key 7 is known to be that one's.
   void settle_at(int number) {

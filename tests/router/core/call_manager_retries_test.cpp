@@ -6,7 +6,6 @@
 #include <doctest/doctest.h>
 
 #include "router/core/attempt_format.hpp"
-
 #include "router_fixture.hpp"
 
 namespace {

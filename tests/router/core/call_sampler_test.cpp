@@ -1,12 +1,12 @@
 // Which calls the router remembers, and what of them.
+#include "router/core/call_sampler.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
 
 #include "router/core/attempt.hpp"
 #include "router/core/attempt_format.hpp"
-#include "router/core/call_sampler.hpp"
-
 #include "router_fixture.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // What callers are told when a call fails.
-#include <doctest/doctest.h>
-
 #include "router/core/error_messages.hpp"
+
+#include <doctest/doctest.h>
 
 #include "parts_fixture.hpp"
 

@@ -1,7 +1,7 @@
 // When an attempt is thought to have stalled.
-#include <doctest/doctest.h>
-
 #include "router/core/hedge_delay.hpp"
+
+#include <doctest/doctest.h>
 
 #include "parts_fixture.hpp"
 

@@ -1,7 +1,7 @@
 // When a hedge may be started.
-#include <doctest/doctest.h>
-
 #include "router/core/hedge_gate.hpp"
+
+#include <doctest/doctest.h>
 
 namespace {
 

@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include "router/core/link_renewal.hpp"
-
 #include "router_fixture.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // What the statistics are told of a node.
-#include <doctest/doctest.h>
-
 #include "router/core/replica_health.hpp"
+
+#include <doctest/doctest.h>
 
 #include "parts_fixture.hpp"
 
@@ -23,7 +23,7 @@ TEST_CASE("each thing that speaks against a node is told to the statistics, and 
     return parts.echo_state().replicas.is(node.replicas[0].index, asked);
   };
   for (const health_flag each : {health_flag::unreachable, health_flag::draining, health_flag::silent,
-                              health_flag::suspected, health_flag::degraded, health_flag::outside})
+                                 health_flag::suspected, health_flag::degraded, health_flag::outside})
     CHECK_FALSE(is(each));
   node.congested = true;
   CHECK(is(health_flag::unreachable));

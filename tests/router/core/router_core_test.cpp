@@ -229,8 +229,9 @@ TEST_CASE("a time that is earlier than a previous one counts as that previous ti
       const auto now = fixture.now - lag;
       fixture.core.begin(spec, now, fixture.out);
       fixture.core.link_congested(first.to, router_core::congested::no, now, fixture.out);
-      fixture.core.answered(first.attempt, {retry::attempt_outcome::refused, code::resource_exhausted, "overloaded"},
-                            now, fixture.out);
+      fixture.core.answered(first.attempt,
+                            {retry::attempt_outcome::refused, code::resource_exhausted, "overloaded"}, now,
+                            fixture.out);
       fixture.core.answered(fixture.last<transmit>().attempt, {}, now, fixture.out);
       fixture.core.tick(now, fixture.out);
       CHECK(fixture.core.now() == fixture.now);

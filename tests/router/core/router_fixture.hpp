@@ -9,9 +9,9 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/hash.hpp>
-#include "router/core/router_core.hpp"
 
 #include "parts_fixture.hpp"
+#include "router/core/router_core.hpp"
 
 namespace troupe::router::test {
 
@@ -68,15 +68,16 @@ class router_fixture {
   }
   /// It met as many others as it was told to.
   void bounce(attempt_id attempt, const rpc::load_report& met) {
-    core.answered(attempt, {retry::attempt_outcome::bounced, code::unavailable, "fuller than its caller thought", &met},
-                  now, out);
+    core.answered(
+        attempt, {retry::attempt_outcome::bounced, code::unavailable, "fuller than its caller thought", &met},
+        now, out);
   }
   /// As an overloaded replica does that sees the others overloaded, too.
   void refuse_for_good(attempt_id attempt) {
-    core.answered(
-        attempt,
-        {retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr, rpc::advice::do_not_retry},
-        now, out);
+    core.answered(attempt,
+                  {retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr,
+                   rpc::advice::do_not_retry},
+                  now, out);
   }
 
   /// Node `number`'s answer to a probe.

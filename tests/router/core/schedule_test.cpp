@@ -69,7 +69,7 @@ class schedule {
   struct seen_call {
     call_spec spec;
     std::map<attempt_id, attempt_outcome> attempts;  // lost: also those under way
-    std::set<attempt_id> excused;         // refused by a replica that will be back
+    std::set<attempt_id> excused;                    // refused by a replica that will be back
     std::set<attempt_id> may_bounce;
     bool bounced = false;
     bool told = false;  // not to retry
@@ -282,12 +282,14 @@ class schedule {
     // An id is used again only when no answer to it can come any more.
     if (call.attempts.contains(sent.attempt))
       REQUIRE((call.attempts[sent.attempt] == attempt_outcome::never_sent ||
-               call.attempts[sent.attempt] == attempt_outcome::bounced || call.excused.contains(sent.attempt)));
+               call.attempts[sent.attempt] == attempt_outcome::bounced ||
+               call.excused.contains(sent.attempt)));
     call.excused.erase(sent.attempt);
     // No unsafe repeat: whatever was sent before came back unexecuted.
     if (call.spec.traits.safety == safety::unsafe)
       for (const auto& [id, reached] : call.attempts)
-        REQUIRE((reached == attempt_outcome::never_sent || reached == attempt_outcome::refused || reached == attempt_outcome::bounced));
+        REQUIRE((reached == attempt_outcome::never_sent || reached == attempt_outcome::refused ||
+                 reached == attempt_outcome::bounced));
     // Once a call, and its first attempt only; pinned, never.
     if (sent.bounce_at > 0) {
       REQUIRE(call.attempts.empty());
@@ -297,7 +299,8 @@ class schedule {
     call.attempts[sent.attempt] = attempt_outcome::lost;
     std::uint32_t reached = 0;
     for (const auto& [id, how] : call.attempts)
-      reached += how != attempt_outcome::never_sent && how != attempt_outcome::bounced && !call.excused.contains(id);
+      reached +=
+          how != attempt_outcome::never_sent && how != attempt_outcome::bounced && !call.excused.contains(id);
     // One more where all that were reached fell silent.
     REQUIRE(reached <= settings_.retry.attempts_max + (settings_.retry.attempts_max > 1 ? 1 : 0));
     open_[sent.attempt] = {sent.call, sent.to};

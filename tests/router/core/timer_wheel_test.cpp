@@ -1,10 +1,11 @@
 // The timer wheel beside a model of it.
+#include "router/core/timer_wheel.hpp"
+
 #include <map>
 
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "router/core/timer_wheel.hpp"
 
 namespace {
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include <troupe/base/hash.hpp>
-#include "router/core/router_core.hpp"
 
 #include "parts_fixture.hpp"
+#include "router/core/router_core.hpp"
 
 namespace troupe::router::test {
 
@@ -59,8 +59,8 @@ class virtual_cluster {
     for (const replica_fault& fault : faults)
       replicas_.push_back({.fault = fault, .in_flight = std::vector<std::uint32_t>(routers)});
     for (std::size_t i = 0; i < routers; ++i) {
-      clients_.push_back(
-          {.core = std::make_unique<router_core>(config, node_id{1000 + i}, "eu/a", mix(seed * 1000 + i), now_)});
+      clients_.push_back({.core = std::make_unique<router_core>(config, node_id{1000 + i}, "eu/a",
+                                                                mix(seed * 1000 + i), now_)});
       service_ = clients_.back().core->intern("test.Echo");
       for (int number = 0; number < std::ssize(faults); ++number)
         clients_.back().core->node_changed(view_of(number), now_, actions_);
@@ -217,7 +217,8 @@ class virtual_cluster {
     server& replica = replicas_[index_of(message.sent.to)];
     const std::uint32_t limit = message.sent.bounce_at;
     if (limit > 0 && replica.queue.size() > 1 && replica.queue.size() >= limit)
-      return respond(message, retry::attempt_outcome::bounced, code::unavailable, load_of(replica, message.client));
+      return respond(message, retry::attempt_outcome::bounced, code::unavailable,
+                     load_of(replica, message.client));
     ++replica.in_flight[message.client];
     replica.queue.push_back(message);
     if (replica.queue.size() == 1) execute_next(replica);
@@ -250,7 +251,8 @@ class virtual_cluster {
     });
   }
 
-  void respond(const request& message, retry::attempt_outcome fate, troupe::code status, const rpc::load_report& load) {
+  void respond(const request& message, retry::attempt_outcome fate, troupe::code status,
+               const rpc::load_report& load) {
     after(one_way, [this, message, fate, status, load] {
       router_core& core = *clients_[message.client].core;
       core.heard_from(message.sent.to, now_);

@@ -2,10 +2,11 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
+#include <troupe/router/retry/options.hpp>
+
 #include "router/retry/backoff.hpp"
 #include "router/retry/budget.hpp"
 #include "router/retry/retry_policy.hpp"
-#include <troupe/router/retry/options.hpp>
 
 namespace {
 
@@ -19,7 +20,8 @@ constexpr safety all_safeties[] = {safety::unsafe, safety::idempotent, safety::r
 }  // namespace
 
 TEST_CASE("an attempt that never left is repeated at once, whatever the method") {
-  for (safety each : all_safeties) CHECK(decide(attempt_outcome::never_sent, each) == retry_decision::at_once);
+  for (safety each : all_safeties)
+    CHECK(decide(attempt_outcome::never_sent, each) == retry_decision::at_once);
 }
 
 TEST_CASE("a refusal fails over free once, whatever the method") {
@@ -27,7 +29,8 @@ TEST_CASE("a refusal fails over free once, whatever the method") {
 }
 
 TEST_CASE("an answer is final, whatever the method") {
-  for (safety each : all_safeties) CHECK(decide(attempt_outcome::answered, each) == retry_decision::final_answer);
+  for (safety each : all_safeties)
+    CHECK(decide(attempt_outcome::answered, each) == retry_decision::final_answer);
 }
 
 TEST_CASE("what may have been executed is repeated from the budget when the method is declared safe") {
@@ -46,7 +49,8 @@ TEST_CASE(
 
 TEST_CASE("every safety and fate has a name") {
   for (safety each : all_safeties) CHECK(to_string(each) != "?");
-  for (attempt_outcome each : {attempt_outcome::never_sent, attempt_outcome::refused, attempt_outcome::lost, attempt_outcome::answered})
+  for (attempt_outcome each : {attempt_outcome::never_sent, attempt_outcome::refused, attempt_outcome::lost,
+                               attempt_outcome::answered})
     CHECK(to_string(each) != "?");
   CHECK(to_string(static_cast<attempt_outcome>(9)) == "?");
   CHECK(to_string(static_cast<safety>(9)) == "?");

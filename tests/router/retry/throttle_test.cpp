@@ -1,4 +1,6 @@
 // How callers of a service that refuses learn to hold back.
+#include "router/retry/throttle.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <vector>
@@ -6,7 +8,6 @@
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
-#include "router/retry/throttle.hpp"
 #include <troupe/rpc/criticality.hpp>
 
 namespace {

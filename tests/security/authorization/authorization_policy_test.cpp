@@ -1,7 +1,7 @@
 // Parsing and matching of authorization rules.
-#include <doctest/doctest.h>
-
 #include "security/authorization/authorization_policy.hpp"
+
+#include <doctest/doctest.h>
 
 namespace troupe::security {
 

@@ -1,7 +1,7 @@
 // The authorization check of one request.
-#include <doctest/doctest.h>
-
 #include "security/authorization/authorizer.hpp"
+
+#include <doctest/doctest.h>
 
 #include "security/authorization/reference_authorization.hpp"
 

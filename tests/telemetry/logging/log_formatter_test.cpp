@@ -1,12 +1,13 @@
 // Lines of the log, for people and for programs.
+#include "telemetry/logging/log_formatter.hpp"
+
 #include <string>
 
 #include <doctest/doctest.h>
 #include <spdlog/details/log_msg.h>
 
-#include "telemetry/logging/call_log_buffer.hpp"
-#include "telemetry/logging/log_formatter.hpp"
 #include "rpc/log_context.hpp"
+#include "telemetry/logging/call_log_buffer.hpp"
 
 using namespace troupe;
 

@@ -1,4 +1,6 @@
 // A log whose reader does not read.
+#include "telemetry/logging/stderr_sink.hpp"
+
 #include <algorithm>
 #include <array>
 #include <csignal>
@@ -13,8 +15,6 @@
 #include <spdlog/logger.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include "telemetry/logging/stderr_sink.hpp"
 
 #include "forked.hpp"
 

@@ -49,7 +49,8 @@ struct vault_fixture {
 }  // namespace
 
 TEST_CASE_FIXTURE(vault_fixture, "a call that leaves late is timed from when it was due") {
-  const auto found = run_load(R"({"box": 5})", {.due = [](auto) { return 0ns; }, .in_flight = 1, .calls = 20});
+  const auto found =
+      run_load(R"({"box": 5})", {.due = [](auto) { return 0ns; }, .in_flight = 1, .calls = 20});
   CHECK(found.all.calls == 20);
   CHECK(found.all.times.quantile(.5) >= 10 * 5ms);  // however slow the machine is
   CHECK(found.lateness.quantile(1) >= 19 * 5ms);
@@ -59,10 +60,10 @@ TEST_CASE_FIXTURE(vault_fixture,
                   "an open loop makes every call that is due, and counts those after the warm-up") {
   int made = 0;
   const auto found = run_load("{}", {.due = [](auto number) { return duration(1ms * number); },
-                                  .ended = [&](auto, const auto&) { ++made; },
-                                  .in_flight = 100,
-                                  .warm_up = 10ms,
-                                  .lasts = 30ms});
+                                     .ended = [&](auto, const auto&) { ++made; },
+                                     .in_flight = 100,
+                                     .warm_up = 10ms,
+                                     .lasts = 30ms});
   CHECK(made == 40);
   CHECK(found.by_replica.at(node_id_of(here.cluster(), here.name())).calls == 30);
 }

@@ -1,10 +1,10 @@
 // Replicas with one directory, rule by rule. All of them at once, at random: tests/virtual_actors.
+#include "virtual_actors/sharding/shard_lease_manager.hpp"
+
 #include <initializer_list>
 #include <map>
 
 #include <doctest/doctest.h>
-
-#include "virtual_actors/sharding/shard_lease_manager.hpp"
 
 namespace {
 

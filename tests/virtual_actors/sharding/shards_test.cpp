@@ -1,9 +1,9 @@
+#include "virtual_actors/sharding/shards.hpp"
+
 #include <algorithm>
 #include <string>
 
 #include <doctest/doctest.h>
-
-#include "virtual_actors/sharding/shards.hpp"
 
 namespace {
 

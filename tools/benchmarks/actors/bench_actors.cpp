@@ -9,13 +9,13 @@
 #include <CLI/CLI.hpp>
 #include <signal.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/admin.troupe.hpp>
 
 #include "../memory_of.hpp"
 #include "actors.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "fixture.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -12,12 +12,11 @@
 #include <CLI/CLI.hpp>
 #include <signal.h>
 
-#include "runtime/clock.hpp"
-
 #include "../load_balancing/network_namespace.hpp"
 #include "bank/audit.hpp"
 #include "cell.troupe.hpp"
 #include "fixture.hpp"
+#include "runtime/clock.hpp"
 #include "virtual_actors/history.hpp"
 
 namespace {
@@ -146,14 +145,15 @@ enum class fault : std::uint8_t { killed, frozen, drained, cut_off };
 std::function<void()> begin(fault what, const local::node_status& of, local::local_cluster& in,
                             const load_balancing::network_namespace& network) {
   const auto port = parse_endpoint(of.address)->port;
-  if (what == fault::cut_off) return must(network.cut(port)), [&network, port] { must(network.restore(port)); };
+  if (what == fault::cut_off)
+    return must(network.cut(port)), [&network, port] { must(network.restore(port)); };
   if (what == fault::frozen) return must(in.pause(of.name)), [&in, of] { must(in.resume(of.name)); };
   must(in.kill(of.name, what == fault::killed ? SIGKILL : SIGTERM));
   return [&in, of] { must(in.restart(of.name)); };
 }
 
 void inject_faults(local::local_cluster& in, const load_balancing::network_namespace& network, duration time,
-                  std::uint64_t seed) {
+                   std::uint64_t seed) {
   random_source random(seed);
   const auto pause = [&](double most) { std::this_thread::sleep_for(from_seconds(random.between(0, most))); };
   std::array<unsigned, 4> counted{};

@@ -24,10 +24,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "../../lib/median.hpp"
 #include "security/certificate_authority.hpp"
 #include "security/private_file.hpp"
-
-#include "../../lib/median.hpp"
 
 namespace {
 
@@ -265,7 +264,8 @@ class secrets {
  private:
   std::string issue(const std::string& name) const {
     auto file = (folder_ / (name + ".pem")).string();
-    const auto made = troupe::security::issue(authority_, {"troupe", "node", name}, valid, std::time(nullptr));
+    const auto made =
+        troupe::security::issue(authority_, {"troupe", "node", name}, valid, std::time(nullptr));
     if (!made || !troupe::security::write_private_file("the certificate", file, *made))
       std::fputs("no certificate was made\n", stderr), std::exit(1);
     return file;

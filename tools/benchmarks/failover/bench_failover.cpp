@@ -15,9 +15,8 @@
 #include <CLI/CLI.hpp>
 #include <signal.h>
 
-#include "runtime/clock.hpp"
-
 #include "hello.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -23,11 +23,11 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/node/node.hpp>
 
 #include "goodput.troupe.hpp"
 #include "one_queue.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "runtime/clock.hpp"
-
 #include "work.hpp"
 
 namespace bench {

@@ -19,15 +19,14 @@
 #include <CLI/CLI.hpp>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-#include "runtime/actor_runtime.hpp"
-#include "security/keyring_file.hpp"
+#include "hello.troupe.hpp"
 #include "net/connector.hpp"
 #include "net/tls.hpp"
-#include "wire/hello.hpp"
+#include "runtime/actor_runtime.hpp"
+#include "runtime/clock.hpp"
+#include "security/keyring_file.hpp"
 #include "wire/control_frame_builder.hpp"
-
-#include "hello.troupe.hpp"
+#include "wire/hello.hpp"
 
 namespace {
 
@@ -43,10 +42,9 @@ class crowd final : net::connection::owner {
                  ? std::nullopt
                  : std::optional(security::read_credentials_file(to.certificate()).value())),
         tls_(keys_, own_),
-        connector_(engine_.loop(), {},
-                   [this](int fd, net::side which, const endpoint& peer) {
-                     return tls_.connect(fd, which, peer);
-                   }),
+        connector_(
+            engine_.loop(), {},
+            [this](int fd, net::side which, const endpoint& peer) { return tls_.connect(fd, which, peer); }),
         cluster_(to.name()),
         address_(parse_endpoint(to.addresses().front()).value()),
         size_(size) {}

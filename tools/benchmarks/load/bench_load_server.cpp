@@ -4,10 +4,10 @@
 #include <array>
 #include <chrono>
 
-#include "runtime/clock.hpp"
 #include <troupe/troupe.hpp>
 
 #include "load.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -16,9 +16,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/node/node.hpp>
 
+#include "runtime/clock.hpp"
 #include "stream_watch.hpp"
 
 namespace {
@@ -33,8 +33,9 @@ struct settings {
 
 /// The streams are read for a while before one replica gets the signal, and after it.
 result<load_balancing::stream_watch::outcome> run_round(const settings& how, int signal_number,
-                                                const std::filesystem::path& folder) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
+                                                        const std::filesystem::path& folder) {
+  const auto program =
+      std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   const auto executed_in = folder / "executions";
   std::filesystem::create_directories(executed_in);
   const local::cluster_file plan{

@@ -36,7 +36,7 @@ struct settings {
   unsigned rounds = 1;
   std::vector<std::string> scenarios;
   std::vector<std::string> policies = {"dynamic_score", "round_robin", "random", "least_loaded",
-                                       "peak_ewma",     "prequal",         "c3"};
+                                       "peak_ewma",     "prequal",     "c3"};
   std::string output = "table";
 };
 
@@ -77,7 +77,7 @@ result<void> observe(fixture& on, scenario what, const policy& by, const setting
 }
 
 result<results> run(const settings& how, const std::vector<scenario>& scenarios,
-                     const std::vector<policy>& policies, const std::filesystem::path& folder) {
+                    const std::vector<policy>& policies, const std::filesystem::path& folder) {
   auto on = fixture::set(folder);
   if (!on) return on.error();
   const bool shown = ::isatty(STDERR_FILENO) == 1;
@@ -173,7 +173,8 @@ int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   auto pattern = (std::filesystem::temp_directory_path() / "troupe-bench-choice-XXXXXX").string();
   if (::mkdtemp(pattern.data()) == nullptr)
-    return std::fputs("bench_load_balancing: no temporary folder can be made: is /tmp writable?\n", stderr), 1;
+    return std::fputs("bench_load_balancing: no temporary folder can be made: is /tmp writable?\n", stderr),
+           1;
   const auto found = run(how, scenarios_named(how.scenarios), policies, pattern);
   std::error_code ignored;
   std::filesystem::remove_all(pattern, ignored);

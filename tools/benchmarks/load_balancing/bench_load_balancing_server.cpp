@@ -8,11 +8,11 @@
 #include <chrono>
 #include <string>
 
-#include "runtime/clock.hpp"
 #include <troupe/troupe.hpp>
 
-#include "load_balancing.troupe.hpp"
 #include "execution_log.hpp"
+#include "load_balancing.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -4,8 +4,9 @@
 #include <thread>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/admin.troupe.hpp>
+
+#include "runtime/clock.hpp"
 
 namespace troupe::load_balancing {
 

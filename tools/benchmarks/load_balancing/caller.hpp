@@ -18,8 +18,8 @@
 #include <troupe/base/time.hpp>
 #include <troupe/node/node.hpp>
 
-#include "load_balancing.troupe.hpp"
 #include "execution_log.hpp"
+#include "load_balancing.troupe.hpp"
 
 namespace troupe::load_balancing {
 

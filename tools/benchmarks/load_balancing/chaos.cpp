@@ -21,11 +21,11 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/random.hpp>
 
 #include "caller.hpp"
 #include "network_namespace.hpp"
+#include "runtime/clock.hpp"
 #include "stream_watch.hpp"
 #include "upload_watch.hpp"
 
@@ -60,7 +60,8 @@ class chaos {
   /// One fault more, or one that ends; then a while of nothing.
   result<void> step() {
     const auto now = runtime::now();
-    std::erase_if(active_faults_, [now](const active_fault& each) { return each.comes_back && each.until <= now; });
+    std::erase_if(active_faults_,
+                  [now](const active_fault& each) { return each.comes_back && each.until <= now; });
     for (active_fault& each : active_faults_) {
       if (each.until > now) continue;
       each.comes_back = true;
@@ -174,7 +175,8 @@ void print(const upload_watch::outcome& sent) {
 result<bool> run(const settings& how, const std::filesystem::path& folder) {
   const auto executed_in = folder / "executions";
   std::filesystem::create_directories(executed_in);
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
+  const auto program =
+      std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   // Who is cut off is so by his port: everything has to go there.
   const std::vector<std::string> arguments = {"--executions", executed_in.string(), "--links.nearby",
                                               "false"};
@@ -186,8 +188,8 @@ result<bool> run(const settings& how, const std::filesystem::path& folder) {
   std::array<std::unique_ptr<caller>, 2> callers;
   for (const auto calls : {kind::idempotent, kind::unsafe}) {
     const auto nth = static_cast<slice_id>(calls);
-    auto made =
-        caller::begin(*cluster, balancing::policy_kind::dynamic_score, calls, how.load, {2 * nth, 2 * nth + 1});
+    auto made = caller::begin(*cluster, balancing::policy_kind::dynamic_score, calls, how.load,
+                              {2 * nth, 2 * nth + 1});
     if (!made) return made.error();
     callers[nth] = std::move(*made);
   }

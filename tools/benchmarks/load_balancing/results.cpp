@@ -63,7 +63,7 @@ std::string half_line(const row& of) {
 }  // namespace
 
 results sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
-                const executions& executed) {
+               const executions& executed) {
   results found;
   found.policies = policies;
   std::map<results::key, std::vector<row>> rounds;

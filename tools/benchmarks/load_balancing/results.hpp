@@ -50,7 +50,7 @@ struct results {
 };
 
 results sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
-                const executions& executed);
+               const executions& executed);
 
 std::string as_table(const results& what);
 std::string as_json(const results& what, const load_plan& load, double seconds, unsigned rounds);

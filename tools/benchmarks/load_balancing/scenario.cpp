@@ -3,10 +3,10 @@
 #include <local_cluster/readiness.hpp>
 #include <thread>
 
-#include "runtime/clock.hpp"
 #include <troupe/base/ids.hpp>
 
 #include "load_balancing.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::load_balancing {
 
@@ -23,7 +23,8 @@ void rest_until(time_point when) {
 }
 
 local::cluster_file plan(const std::filesystem::path& executions) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
+  const auto program =
+      std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   const std::vector<std::string> arguments = {"--executions", executions.string()};
   auto cold = arguments;
   cold.insert(cold.end(), {"--cold-factor", "10", "--cold-for", "3s"});

@@ -22,11 +22,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-#include "net/socket.hpp"
-#include "membership/codec/gossip_codec.hpp"
-
 #include "hello.troupe.hpp"
+#include "membership/codec/gossip_codec.hpp"
+#include "net/socket.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

@@ -21,10 +21,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
-
 #include "fleet.hpp"
 #include "network.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

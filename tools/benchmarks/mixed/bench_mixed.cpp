@@ -18,10 +18,10 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "runtime/clock.hpp"
 #include <troupe/node/node.hpp>
 
 #include "mixed.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 
@@ -75,8 +75,11 @@ void prepare(const mixture& what, const std::string& cluster, node& by) {
   const auto millis = static_cast<std::uint32_t>(to_millis(poll_lasts));
   const auto poll = [&](unsigned i, unsigned times) {
     for (unsigned k = 0; k < times; ++k)
-      service.poll(millis).on(replica(i)).within(2 * poll_lasts).as(criticality::critical).then([](const auto&) {
-      });
+      service.poll(millis)
+          .on(replica(i))
+          .within(2 * poll_lasts)
+          .as(criticality::critical)
+          .then([](const auto&) {});
   };
   for (unsigned i = 0; i < what.replicas; ++i) poll(i, i < what.full ? what.in_flight_max : what.polls);
   for (unsigned i = 0; i < what.declining; ++i) (void)service.behave(true).on(replica(i)).wait();

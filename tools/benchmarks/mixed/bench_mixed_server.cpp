@@ -1,10 +1,10 @@
 // A replica for the benchmark of mixed calls.
 #include <thread>
 
-#include "runtime/clock.hpp"
 #include <troupe/troupe.hpp>
 
 #include "mixed.troupe.hpp"
+#include "runtime/clock.hpp"
 
 namespace {
 

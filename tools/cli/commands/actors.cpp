@@ -3,13 +3,12 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../admin_json.hpp"
+#include "../connection.hpp"
+#include "../fan_out.hpp"
+#include "../output.hpp"
 #include "base/format_bytes.hpp"
 #include "wire/text.hpp"
-
-#include "../admin_json.hpp"
-#include "../fan_out.hpp"
-#include "../connection.hpp"
-#include "../output.hpp"
 
 namespace troupe::command {
 
@@ -114,9 +113,9 @@ void show_actors(const common_options& common, const actors_options& wanted) {
 
 void add_actors_command(command_line& to) {
   const auto wanted = std::make_shared<actors_options>();
-  auto* command = to.add_command("actors", "Shows how many virtual actors live where, the busiest, and the largest.",
-                       "  troupe actors bank.Account\n",
-                       [&common = to.common, wanted] { show_actors(common, *wanted); });
+  auto* command = to.add_command(
+      "actors", "Shows how many virtual actors live where, the busiest, and the largest.",
+      "  troupe actors bank.Account\n", [&common = to.common, wanted] { show_actors(common, *wanted); });
   command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
   command->add_option("--most", wanted->most, "of the busiest, and of the largest")
       ->check(CLI::Range(1, 255))

@@ -82,8 +82,9 @@ void add_bench_command(command_line& to) {
   command->add_option("SERVICE.METHOD", wanted->method, "as troupe services and troupe describe show them")
       ->required();
   command->add_option("JSON", wanted->json,
-                   "the parameters, or @FILE; each call draws a number for each {LOW..HIGH}");
-  auto* const rate = command->add_option("--rate", wanted->rate,
+                      "the parameters, or @FILE; each call draws a number for each {LOW..HIGH}");
+  auto* const rate = command
+                         ->add_option("--rate", wanted->rate,
                                       "an open loop: calls a second, each timed from when it was due")
                          ->check(number_between("0.01", "1000000"));
   command->add_flag("--poisson", wanted->poisson, "at random times, as many users call; else evenly")

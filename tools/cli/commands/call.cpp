@@ -10,8 +10,8 @@
 
 #include <troupe/reflection/json.hpp>
 
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "idl_check/release.hpp"
@@ -171,23 +171,23 @@ void call(const common_options& common, const call_options& options) {
 
 void add_call_command(command_line& to) {
   const auto options = std::make_shared<call_options>();
-  auto* command =
-      to.add_command("call", "Calls a method: JSON in, JSON out.",
-              "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n"
-              "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
-              "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n"
-              "  troupe call shop.Cart.add @item.json\n"
-              "  troupe call shop.Files.put '{\"name\": \"cat.jpg\"}' < parts.json\n"
-              "\nOf a stream each item is a line: printed as it comes, and read from stdin where the method "
-              "takes one.\n"
-              "\n64-bit integers are texts in the answer, and may be in the question. Data is "
-              "base64; in the question also a\n"
-              "list of bytes, or \"@FILE\". troupe describe SERVICE.METHOD shows JSON to begin from.\n",
-              [&common = to.common, options] { call(common, *options); });
+  auto* command = to.add_command(
+      "call", "Calls a method: JSON in, JSON out.",
+      "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n"
+      "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
+      "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n"
+      "  troupe call shop.Cart.add @item.json\n"
+      "  troupe call shop.Files.put '{\"name\": \"cat.jpg\"}' < parts.json\n"
+      "\nOf a stream each item is a line: printed as it comes, and read from stdin where the method "
+      "takes one.\n"
+      "\n64-bit integers are texts in the answer, and may be in the question. Data is "
+      "base64; in the question also a\n"
+      "list of bytes, or \"@FILE\". troupe describe SERVICE.METHOD shows JSON to begin from.\n",
+      [&common = to.common, options] { call(common, *options); });
   command->add_option("SERVICE.METHOD", options->method, "as troupe services and troupe describe show them")
       ->required();
   command->add_option("JSON", options->json,
-                   "the parameters; @FILE reads them from a file, - from stdin; absent means {}");
+                      "the parameters; @FILE reads them from a file, - from stdin; absent means {}");
   auto* const on = command->add_option("--node", options->on, "only this node may answer")->type_name("NODE");
   command->add_flag("--all", options->all, "every replica is asked, once each")->excludes(on);
   auto* const by_file =

@@ -4,12 +4,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "wire/text.hpp"
-
 #include "../admin_json.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

@@ -3,10 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/principal.hpp>
-#include "wire/text.hpp"
 
 #include "../connection.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -21,7 +21,8 @@ struct can_options {
 void can(const common_options& common, const can_options& wanted) {
   const auto dot = wanted.method.rfind('.');
   if (dot == std::string::npos || dot == 0)
-    throw stopped(usage_error, "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
+    throw stopped(usage_error,
+                  "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
   const auto service = wanted.method.substr(0, dot);
   const auto who = wanted.who.find(':') == std::string::npos && wanted.who != principal_kind::anonymous
                        ? "node:" + wanted.who
@@ -71,11 +72,13 @@ void can(const common_options& common, const can_options& wanted) {
 
 void add_can_command(command_line& to) {
   const auto wanted = std::make_shared<can_options>();
-  auto* command = to.add_command("can", "Says whether WHO may call a method, and by which rule, without calling it.",
-                       "  troupe can cart-1 shop.Payment.charge\n"
-                       "  troupe can operator:ann troupe.Admin.drain\n",
-                       [&common = to.common, wanted] { can(common, *wanted); });
-  command->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")->required();
+  auto* command =
+      to.add_command("can", "Says whether WHO may call a method, and by which rule, without calling it.",
+                     "  troupe can cart-1 shop.Payment.charge\n"
+                     "  troupe can operator:ann troupe.Admin.drain\n",
+                     [&common = to.common, wanted] { can(common, *wanted); });
+  command->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")
+      ->required();
   command->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
 }
 

@@ -4,13 +4,12 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../command.hpp"
+#include "../output.hpp"
 #include "base/name_validation.hpp"
 #include "security/certificate_authority.hpp"
 #include "security/credentials.hpp"
 #include "security/private_file.hpp"
-
-#include "../command.hpp"
-#include "../output.hpp"
 
 namespace troupe::command {
 
@@ -35,7 +34,8 @@ duration lasting(const certs_options& wanted, double usual_days) {
 }
 
 const std::string& only_word(const certs_options& wanted, const char* what) {
-  if (wanted.words.size() != 1) throw stopped(usage_error, "troupe certs " + wanted.action + " takes " + what);
+  if (wanted.words.size() != 1)
+    throw stopped(usage_error, "troupe certs " + wanted.action + " takes " + what);
   return wanted.words.front();
 }
 
@@ -149,17 +149,17 @@ void certs(const common_options& common, const certs_options& wanted) {
 
 void add_certs_command(command_line& to) {
   const auto wanted = std::make_shared<certs_options>();
-  auto* command =
-      to.add_command("certs", "Makes certificates, which say on every link who a node is, and looks at them.",
-              "  troupe certs init shop               an authority for cluster shop: authority.pem\n"
-              "  troupe certs issue cart-1            what node cart-1 shows: cart-1.pem\n"
-              "  shop_cart --certificate cart-1.pem --keyring cluster.key\n"
-              "  troupe certs issue ann --kind operator\n"
-              "  troupe certs show *.pem              who, until when, and whether they count\n"
-              "  troupe certs check *.pem             the same; exit code 1 where one does not\n"
-              "\nA node reads its file again when it changes: issue a new one into the same file, and no "
-              "link is lost.\nfuller: framework/docs/security.md\n",
-              [&common = to.common, wanted] { certs(common, *wanted); });
+  auto* command = to.add_command(
+      "certs", "Makes certificates, which say on every link who a node is, and looks at them.",
+      "  troupe certs init shop               an authority for cluster shop: authority.pem\n"
+      "  troupe certs issue cart-1            what node cart-1 shows: cart-1.pem\n"
+      "  shop_cart --certificate cart-1.pem --keyring cluster.key\n"
+      "  troupe certs issue ann --kind operator\n"
+      "  troupe certs show *.pem              who, until when, and whether they count\n"
+      "  troupe certs check *.pem             the same; exit code 1 where one does not\n"
+      "\nA node reads its file again when it changes: issue a new one into the same file, and no "
+      "link is lost.\nfuller: framework/docs/security.md\n",
+      [&common = to.common, wanted] { certs(common, *wanted); });
   command->add_option("ACTION", wanted->action, "init, issue, show or check")
       ->required()
       ->check(CLI::IsMember({"init", "issue", "show", "check"}));
@@ -172,7 +172,8 @@ void add_certs_command(command_line& to) {
       ->type_name("FILE");
   command->add_option("--believe", wanted->believed, "issue: authorities that are believed as well")
       ->type_name("FILE");
-  command->add_option("--to", wanted->file, "where it is written (authority.pem, NAME.pem)")->type_name("FILE");
+  command->add_option("--to", wanted->file, "where it is written (authority.pem, NAME.pem)")
+      ->type_name("FILE");
 }
 
 }  // namespace troupe::command

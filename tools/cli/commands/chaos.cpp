@@ -1,18 +1,17 @@
 // chaos: does to a cluster what a plan says, under load, and judges by what its callers noticed.
 //
-// A step is this command, run once more: what a subcommand can do, a plan can. Each step has a load of its own, so
-// a call counts for the step in which it was due, however late it ends.
+// A step is this command, run once more: what a subcommand can do, a plan can. Each step has a load of its
+// own, so a call counts for the step in which it was due, however late it ends.
 #include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "runtime/clock.hpp"
-
-#include "../chaos_plan.hpp"
-#include "../subprocess.hpp"
-#include "../output.hpp"
 #include "../canary_load.hpp"
+#include "../chaos_plan.hpp"
+#include "../output.hpp"
+#include "../subprocess.hpp"
+#include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
 
 namespace troupe::command {
@@ -40,10 +39,10 @@ result<void> take_step(const common_options& common, const chaos_step& step, con
     if (!value.empty()) words.insert(words.begin(), option + value);
   const auto end = runtime::now() + step.timeout;
   const auto ran = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), words,
-                              [&] { return until.goes_on() && runtime::now() < end; });
+                                  [&] { return until.goes_on() && runtime::now() < end; });
   if (ran) return {};
   const auto why = runtime::now() < end ? ran.error().text
-                                      : "not done within its timeout of " + format_duration(step.timeout);
+                                        : "not done within its timeout of " + format_duration(step.timeout);
   return error{ran.error().code, step.line + ": " + why};
 }
 
@@ -126,7 +125,7 @@ void chaos(const common_options& common, const std::string& path) {
 void add_chaos_command(command_line& to) {
   const auto path = std::make_shared<std::string>();
   to.add_command("chaos", "Harms a cluster as a plan says, under load, and judges by what callers noticed.",
-          R"(  troupe chaos plan.toml
+                 R"(  troupe chaos plan.toml
 
 A plan:
   rate = 100                       # calls a second
@@ -141,7 +140,7 @@ A plan:
   errors = 0                       # in all
   p99 = "250ms"                    # in each step
 )",
-          [&common = to.common, path] { chaos(common, *path); })
+                 [&common = to.common, path] { chaos(common, *path); })
       ->add_option("PLAN", *path, "a file in TOML")
       ->required();
 }

@@ -6,12 +6,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "reflection/schema_text.hpp"
-#include "rpc/annotation_table.hpp"
-
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
+#include "reflection/schema_text.hpp"
+#include "rpc/annotation_table.hpp"
 
 namespace troupe::command {
 
@@ -114,10 +113,11 @@ void describe(const common_options& common, const std::string& what) {
 
 void add_describe_command(command_line& to) {
   const auto service = std::make_shared<std::string>();
-  to.add_command("describe", "Shows the methods of a service, with parameters and what their author declared.",
-          "  troupe describe shop.Cart\n  troupe describe shop.Cart.add     one method, and a call to begin "
-          "from\n",
-          [&common = to.common, service] { describe(common, *service); })
+  to.add_command(
+        "describe", "Shows the methods of a service, with parameters and what their author declared.",
+        "  troupe describe shop.Cart\n  troupe describe shop.Cart.add     one method, and a call to begin "
+        "from\n",
+        [&common = to.common, service] { describe(common, *service); })
       ->add_option("SERVICE", *service, "as troupe services shows it, or SERVICE.METHOD")
       ->required();
 }

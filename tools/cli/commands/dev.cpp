@@ -11,12 +11,11 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "runtime/clock.hpp"
-
-#include "../subprocess.hpp"
+#include "../canary_load.hpp"
 #include "../output.hpp"
 #include "../processes.hpp"
-#include "../canary_load.hpp"
+#include "../subprocess.hpp"
+#include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
 
 namespace troupe::command {
@@ -223,15 +222,17 @@ void develop(const common_options& common, const dev_options& options) {
 
 void add_dev_command(command_line& to) {
   const auto options = std::make_shared<dev_options>();
-  auto* command = to.add_command("dev", "Builds and starts a project; restarts what changes, one by one, under calls.",
-                       "  troupe dev\n"
-                       "  troupe dev --build 'cmake --build build --target cart'\n"
-                       "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
-                       [&common = to.common, options] { develop(common, *options); });
+  auto* command =
+      to.add_command("dev", "Builds and starts a project; restarts what changes, one by one, under calls.",
+                     "  troupe dev\n"
+                     "  troupe dev --build 'cmake --build build --target cart'\n"
+                     "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
+                     [&common = to.common, options] { develop(common, *options); });
   command->add_option("FOLDER", options->folder, "with a cluster.toml and the sources; without, this one");
   command->add_option("--build", options->build, "what builds it; without, CMake, into build")
       ->type_name("COMMAND");
-  command->add_option("--call", options->calls,
+  command
+      ->add_option("--call", options->calls,
                    "made during restarts; without, readOnly methods without parameters")
       ->type_name("SERVICE.METHOD JSON")
       ->allow_extra_args(false);

@@ -8,9 +8,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "base/did_you_mean.hpp"
-
 #include "../output.hpp"
+#include "base/did_you_mean.hpp"
 
 namespace troupe::command {
 
@@ -125,13 +124,13 @@ void show_docs(const common_options& common, const std::vector<std::string>& wor
 
 void add_docs_command(command_line& to) {
   const auto words = std::make_shared<std::vector<std::string>>();
-  auto* command =
-      to.add_command("docs", "Finds and prints pages of the documentation, without a network.",
-              "  troupe docs                             the pages\n"
-              "  troupe docs tutorial | less             one of them\n"
-              "  troupe docs stolen key                  the sections that have these words, the best first\n"
-              "  troupe docs 'security#changing-keys'    one of these\n",
-              [&common = to.common, words] { show_docs(common, *words); });
+  auto* command = to.add_command(
+      "docs", "Finds and prints pages of the documentation, without a network.",
+      "  troupe docs                             the pages\n"
+      "  troupe docs tutorial | less             one of them\n"
+      "  troupe docs stolen key                  the sections that have these words, the best first\n"
+      "  troupe docs 'security#changing-keys'    one of these\n",
+      [&common = to.common, words] { show_docs(common, *words); });
   command->add_option("WORD", *words, "a page, a section, or what to look for");
 }
 

@@ -27,10 +27,10 @@ void down(const common_options& common, duration limit) {
 
 void add_down_command(command_line& to) {
   const auto limit = std::make_shared<duration>(local::stop_limit);
-  auto* command =
-      to.add_command("down", "Ends the cluster: its nodes drain and leave; nothing is left behind.",
-              "  troupe down\n  troupe down --timeout 1s       kill after a second what has not ended\n",
-              [&common = to.common, limit] { down(common, *limit); });
+  auto* command = to.add_command(
+      "down", "Ends the cluster: its nodes drain and leave; nothing is left behind.",
+      "  troupe down\n  troupe down --timeout 1s       kill after a second what has not ended\n",
+      [&common = to.common, limit] { down(common, *limit); });
   add_duration(command, "--timeout", *limit, "when to kill what has not ended (15s)");
 }
 

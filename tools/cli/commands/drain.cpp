@@ -23,8 +23,8 @@ void add_drain_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
   const auto why = std::make_shared<std::string>("troupe drain");
   auto* command = to.add_command("drain", "Lets a node finish what it has, take nothing new, leave and end.",
-                       "  troupe drain cart-2\n  troupe drain cart-2 --why 'new kernel'\n",
-                       [&common = to.common, node, why] { drain(common, *node, *why); });
+                                 "  troupe drain cart-2\n  troupe drain cart-2 --why 'new kernel'\n",
+                                 [&common = to.common, node, why] { drain(common, *node, *why); });
   command->add_option("NODE,--node", *node, "as troupe members shows it")->required();
   command->add_option("--why", *why, "for the node's log")->type_name("TEXT");
 }

@@ -9,13 +9,13 @@
 #include <capnp/message.h>
 
 #include <troupe/reflection/json.hpp>
-#include "wire/text.hpp"
 
 #include "../admin_json.hpp"
-#include "../fan_out.hpp"
-#include "../connection.hpp"
-#include "../output.hpp"
 #include "../call_lookup.hpp"
+#include "../connection.hpp"
+#include "../fan_out.hpp"
+#include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -306,7 +306,8 @@ void add_explain_command(command_line& to) {
       "without it\n"
       "  troupe explain 0f3c91d2a7b4e865-1000001        a call, as its error or troupe calls names it\n",
       [&common = to.common, wanted] { explain(common, *wanted); });
-  command->add_option("SERVICE[.METHOD]|CALL", wanted->what, "as troupe services shows it, or as errors show it")
+  command
+      ->add_option("SERVICE[.METHOD]|CALL", wanted->what, "as troupe services shows it, or as errors show it")
       ->required();
   command->add_option("JSON", wanted->params, "parameters of a call that is not made");
   command->add_option("--why-not", wanted->why_not, "says why this node does not get it")->type_name("NODE");

@@ -87,8 +87,8 @@ void add_fault_command(command_line& to) {
       "  troupe fault cart-2 --drop 100               it hears no member any more\n",
       [&common = to.common, faulty] { fault(common, *faulty); });
   command->add_option("NODE,--node", faulty->node, "as troupe members shows it")->required();
-  auto* const service =
-      command->add_option("SERVICE", faulty->service, "as troupe services shows it; none: the ways to the node");
+  auto* const service = command->add_option("SERVICE", faulty->service,
+                                            "as troupe services shows it; none: the ways to the node");
   add_duration(command, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
   command->add_option("--refuse", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
       ->check(CLI::Range(0, 100))

@@ -45,7 +45,8 @@ void serve(const common_options& common, std::vector<std::string> words) {
 }  // namespace
 
 void add_gateway_command(command_line& to) {
-  auto* command = to.add_command("gateway", "Answers HTTP for a cluster, until it is interrupted.", "", [] {});
+  auto* command =
+      to.add_command("gateway", "Answers HTTP for a cluster, until it is interrupted.", "", [] {});
   command->set_help_flag();
   command->fallthrough(false);
   command->prefix_command();

@@ -9,12 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "wire/text.hpp"
-
 #include "../../lib/until_interrupted.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -173,10 +172,10 @@ void show_graph(const common_options& common, duration how_long) {
 
 void add_graph_command(command_line& to) {
   const auto how_long = std::make_shared<duration>(std::chrono::seconds(1));
-  auto* command =
-      to.add_command("graph", "Shows which service calls which, how often and for how long, and the critical path.",
-              "  troupe graph\n  troupe graph --for 10s -o json\n",
-              [&common = to.common, how_long] { show_graph(common, *how_long); });
+  auto* command = to.add_command(
+      "graph", "Shows which service calls which, how often and for how long, and the critical path.",
+      "  troupe graph\n  troupe graph --for 10s -o json\n",
+      [&common = to.common, how_long] { show_graph(common, *how_long); });
   add_duration(command, "--for", *how_long, "how long is counted (1s)");
 }
 

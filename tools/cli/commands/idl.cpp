@@ -7,13 +7,12 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "wire/annotations.hpp"
-
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
 #include "idl_check/changes.hpp"
 #include "idl_check/git_revision.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::command {
 
@@ -146,8 +145,9 @@ void check_idl(const common_options& common, idl_options wanted) {
   if (std::erase(wanted.against, "--running") > 0) wanted.running = true;  // --against --running
   if (wanted.running != wanted.against.empty())
     throw stopped(usage_error, "idl check wants one of --against FILE, --against git:REV and --running");
-  auto after = take(
-      idl_check::read_release(schema_paths(wanted.files), {schema_paths(wanted.import_folders)}), usage_error);
+  auto after =
+      take(idl_check::read_release(schema_paths(wanted.files), {schema_paths(wanted.import_folders)}),
+           usage_error);
   const auto found =
       wanted.running ? against_cluster(common, std::move(after)) : against_files(wanted, after);
   json all = json::array();
@@ -192,9 +192,9 @@ void add_idl_command(command_line& to) {
   idl->require_subcommand(1);
   idl->footer("Examples:\n" + examples);
   command_line within{*idl, to.common, to.chosen};
-  auto* command =
-      within.add_command("check", "Compares schemas with an earlier release. Exits with 1 where something breaks.",
-                  examples, [&common = to.common, wanted] { check_idl(common, *wanted); });
+  auto* command = within.add_command(
+      "check", "Compares schemas with an earlier release. Exits with 1 where something breaks.", examples,
+      [&common = to.common, wanted] { check_idl(common, *wanted); });
   command->add_option("FILE", wanted->files, "the new schemas")->required();
   command->add_option("--against", wanted->against, "the old schemas, or the same files in a commit")
       ->type_name("FILE|git:REV");
@@ -202,7 +202,8 @@ void add_idl_command(command_line& to) {
   command->add_option("-I,--import-path", wanted->import_folders, "where import \"/...\" looks")
       ->type_name("FOLDER")
       ->allow_extra_args(false);
-  command->add_option("--allow", wanted->allowed,
+  command
+      ->add_option("--allow", wanted->allowed,
                    "what may break: source, behaviour, wire, or a place as it is shown")
       ->type_name("KIND|WHERE")
       ->delimiter(',')

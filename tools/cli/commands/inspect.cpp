@@ -1,11 +1,10 @@
 // inspect: the state of a virtual actor.
 #include <cstdio>
 
-#include "wire/text.hpp"
-
-#include "../connection.hpp"
 #include "../actor_args.hpp"
+#include "../connection.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

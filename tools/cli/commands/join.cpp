@@ -3,12 +3,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "net/socket.hpp"
-#include "wire/text.hpp"
-
 #include "../connection.hpp"
 #include "../eventually.hpp"
 #include "../output.hpp"
+#include "net/socket.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

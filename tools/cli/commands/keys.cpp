@@ -3,12 +3,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "security/keyring_file.hpp"
-
 #include "../connection.hpp"
 #include "../keyring_command.hpp"
 #include "../node_keys.hpp"
 #include "../output.hpp"
+#include "security/keyring_file.hpp"
 
 namespace troupe::command {
 
@@ -100,17 +99,19 @@ void add_keys_command(command_line& to) {
       "under the old one, whoever has both the old key and the traffic of the change has the new one, too:\n"
       "after a theft, stop the nodes, give them a new keyring by hand, and start them.\n",
       [&common = to.common, wanted] { keys(common, *wanted); });
-  command->add_option("ACTION", wanted->action,
+  command
+      ->add_option("ACTION", wanted->action,
                    "new, install, use or retire; shows the keys where there is none")
       ->check(CLI::IsMember({"new", "install", "use", "retire"}));
-  command->add_option("WHAT", wanted->what,
-                   "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
-                   "else a new one; use, "
-                   "retire: its ID");
+  command->add_option(
+      "WHAT", wanted->what,
+      "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
+      "else a new one; use, "
+      "retire: its ID");
   command->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
   command->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
   command->add_flag("--anyway", wanted->anyway,
-                 "use, retire: also where a node does not answer, or is not so far");
+                    "use, retire: also where a node does not answer, or is not so far");
 }
 
 }  // namespace troupe::command

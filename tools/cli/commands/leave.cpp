@@ -57,9 +57,10 @@ void add_leave_command(command_line& to) {
     duration limit = std::chrono::seconds(15);
   };
   const auto leaving = std::make_shared<leave_options>();
-  auto* command = to.add_command("leave", "Lets a node finish what it has and leave, and waits until the others know.",
-                       "  troupe leave cart-2\n",
-                       [&common = to.common, leaving] { leave(common, leaving->node, leaving->limit); });
+  auto* command =
+      to.add_command("leave", "Lets a node finish what it has and leave, and waits until the others know.",
+                     "  troupe leave cart-2\n",
+                     [&common = to.common, leaving] { leave(common, leaving->node, leaving->limit); });
   command->add_option("NODE,--node", leaving->node, "as troupe members shows it")->required();
   add_duration(command, "--timeout", leaving->limit, "how long it may take (15s)");
 }

@@ -170,20 +170,22 @@ void logs(const common_options& common, const log_options& options) {
 
 void add_logs_command(command_line& to) {
   const auto options = std::make_shared<log_options>();
-  auto* command = to.add_command("logs", "Prints what the nodes wrote, in the order of time.",
-                       "  troupe logs -f\n  troupe logs cart-2 -n 20\n"
-                       "  troupe logs --since 5m --level warn --grep 'suspect|dead'\n"
-                       "  troupe logs --call 0f3c91d2a7b4e865-1000001   what was written for that call\n",
-                       [&common = to.common, options] { logs(common, *options); });
+  auto* command =
+      to.add_command("logs", "Prints what the nodes wrote, in the order of time.",
+                     "  troupe logs -f\n  troupe logs cart-2 -n 20\n"
+                     "  troupe logs --since 5m --level warn --grep 'suspect|dead'\n"
+                     "  troupe logs --call 0f3c91d2a7b4e865-1000001   what was written for that call\n",
+                     [&common = to.common, options] { logs(common, *options); });
   command->add_option("NODE,--node", options->nodes, "only of these; without, of all");
-  command->add_flag("-f,--follow", options->follow, "go on printing, until interrupted or the cluster is down");
+  command->add_flag("-f,--follow", options->follow,
+                    "go on printing, until interrupted or the cluster is down");
   command->add_option("--call", options->call, "only lines of this call, as errors and troupe calls name it");
   add_duration(command, "--since", options->since, "only lines that are at most so old");
   command->add_option("--level", options->level, "only lines that are at least so grave")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "warning", "error", "critical"}));
   command->add_option("--grep", options->grep, "only lines that match, as by grep -E")->type_name("PATTERN");
   command->add_option("-n,--lines", options->lines,
-                   "the last lines of each node; without, 1000, or all with --call or --since");
+                      "the last lines of each node; without, 1000, or all with --call or --since");
 }
 
 }  // namespace troupe::command

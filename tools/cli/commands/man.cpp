@@ -92,7 +92,7 @@ void add_man_command(command_line& to) {
                   {{"folder", *folder}, {"pages", count}});
   };
   auto* command = to.add_command("man", "Writes this help as manual pages, one for each verb.",
-                       "  troupe man ~/.local/share/man/man1 && man troupe-call\n", write);
+                                 "  troupe man ~/.local/share/man/man1 && man troupe-call\n", write);
   command->add_option("FOLDER", *folder, "made where it is not there")->required();
 }
 

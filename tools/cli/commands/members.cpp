@@ -5,12 +5,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "wire/text.hpp"
-
 #include "../../lib/until_interrupted.hpp"
 #include "../admin_json.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -151,15 +150,15 @@ void add_members_command(command_line& to) {
     duration how_long = duration::max();
   };
   const auto wanted = std::make_shared<members_options>();
-  auto* command =
-      to.add_command("members", "Shows who is in the cluster, as one of its nodes sees it.",
-              "  troupe members\n  troupe members --node cart-2\n"
-              "  troupe members --watch                 and what happens, from its last 256 events on\n"
-              "  troupe members --watch --for 1m -o json | jq .name\n",
-              [&common = to.common, wanted] {
-                if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
-                members(common, wanted->from);
-              });
+  auto* command = to.add_command(
+      "members", "Shows who is in the cluster, as one of its nodes sees it.",
+      "  troupe members\n  troupe members --node cart-2\n"
+      "  troupe members --watch                 and what happens, from its last 256 events on\n"
+      "  troupe members --watch --for 1m -o json | jq .name\n",
+      [&common = to.common, wanted] {
+        if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
+        members(common, wanted->from);
+      });
   command->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
   auto* watching = command->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
   add_duration(command, "--for", wanted->how_long, "how long to watch")->needs(watching);

@@ -7,10 +7,10 @@
 #include <regex>
 
 #include <troupe/base/ids.hpp>
-#include "base/name_validation.hpp"
 
 #include "../output.hpp"
 #include "../starter.hpp"
+#include "base/name_validation.hpp"
 #include "local_cluster/cluster_file.hpp"
 
 namespace troupe::command {
@@ -30,8 +30,8 @@ void write_project(const common_options& common, const std::string& where) {
   const auto name = folder.filename().string();
   if (!is_name(name, local::name_bytes_max))
     throw stopped(usage_error, "'" + name + "' cannot name a project: a name is 1 to " +
-                               std::to_string(local::name_bytes_max) + " characters of " +
-                               std::string(name_characters));
+                                   std::to_string(local::name_bytes_max) + " characters of " +
+                                   std::string(name_characters));
   for (const auto& file : starter_files())
     if (fs::exists(fs::symlink_status(folder / file.path)))
       throw stopped(failed,
@@ -58,9 +58,9 @@ void write_project(const common_options& common, const std::string& where) {
 void add_new_command(command_line& to) {
   const auto where = std::make_shared<std::string>();
   to.add_command("new", "Writes a project that builds and runs: interface, service, client, test.",
-          "  troupe new demo && cd demo && troupe dev\n"
-          "  troupe new .          into this folder; no file is written over\n",
-          [&common = to.common, where] { write_project(common, *where); })
+                 "  troupe new demo && cd demo && troupe dev\n"
+                 "  troupe new .          into this folder; no file is written over\n",
+                 [&common = to.common, where] { write_project(common, *where); })
       ->add_option("NAME", *where, "its folder, whose name the cluster and the service get")
       ->required();
 }

@@ -5,8 +5,8 @@
 
 #include <troupe/balancing/score.hpp>
 
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
 
 namespace troupe::command {
@@ -92,7 +92,8 @@ void policy(const common_options& common, const policy_options& wanted) {
   connection to(common);
   (void)to.serving(wanted.service);
   const bool orders = wanted.reset || !wanted.name.empty();
-  if (!orders && !wanted.weights.empty()) throw stopped(usage_error, "--weight wants the name of a policy, too");
+  if (!orders && !wanted.weights.empty())
+    throw stopped(usage_error, "--weight wants the name of a policy, too");
   if (!orders) return show_policies(common, to, wanted);
   if (to.describe(wanted.service).policy() == rpc::owner_policy)
     throw stopped(failed,
@@ -134,15 +135,15 @@ std::string policy_names() {
 
 void add_policy_command(command_line& to) {
   const auto wanted = std::make_shared<policy_options>();
-  auto* command =
-      to.add_command("policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
-              "  troupe policy shop.Cart                                      what is set where\n"
-              "  troupe policy shop.Cart round_robin                          every node that is there now\n"
-              "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
-              "  troupe policy shop.Cart dynamic_score --node web-1\n"
-              "  troupe policy shop.Cart --reset\n"
-              "\nWhat lasts is the cluster file: [service.\"shop.Cart\"] with policy and weights.\n",
-              [&common = to.common, wanted] { policy(common, *wanted); });
+  auto* command = to.add_command(
+      "policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
+      "  troupe policy shop.Cart                                      what is set where\n"
+      "  troupe policy shop.Cart round_robin                          every node that is there now\n"
+      "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
+      "  troupe policy shop.Cart dynamic_score --node web-1\n"
+      "  troupe policy shop.Cart --reset\n"
+      "\nWhat lasts is the cluster file: [service.\"shop.Cart\"] with policy and weights.\n",
+      [&common = to.common, wanted] { policy(common, *wanted); });
   command->add_option("SERVICE", wanted->service, "as troupe services shows it")->required();
   command->add_option("NAME", wanted->name, policy_names());
   command->add_flag("--reset", wanted->reset, "as the options and the interface say it again");

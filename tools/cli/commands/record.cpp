@@ -5,8 +5,8 @@
 #include <set>
 
 #include "../../lib/until_interrupted.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "traffic/recording.hpp"

@@ -6,14 +6,14 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include <troupe/reflection/json.hpp>
-#include "reflection/redaction.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+#include <troupe/reflection/json.hpp>
 
 #include "../../lib/number_between.hpp"
 #include "../load_run.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
+#include "reflection/redaction.hpp"
 #include "traffic/response_diff.hpp"
 
 namespace troupe::command {
@@ -66,7 +66,7 @@ class changed_answers {
         found.push_back({"", to_string(before), to_string(now)});
       else if (is)
         found = traffic::diff_responses(was.results(), is->getAs<capnp::DynamicStruct>(was.method->results),
-                                     ignored);
+                                        ignored);
     });
     if (!read) found.push_back({"", to_string(before), read.error().text});
     count_ += found.empty() ? 0 : 1;
@@ -157,7 +157,7 @@ void check_replay(const traffic::recording& all, const reflection::interface_vie
     throw stopped(nothing_there, target.service() + " has no " + names(gone) + " here" + instead);
   if (!unsafe.empty())
     throw stopped(usage_error, wanted.file + " has calls that are not safe to repeat, of " + names(unsafe) +
-                               ": --unsafe executes them once more" + instead);
+                                   ": --unsafe executes them once more" + instead);
   if (to_seconds(all.calls.back().arrived) / wanted.pace > to_seconds(365 * 24h))
     throw stopped(usage_error, "that would take more than a year: say a higher --pace");
 }
@@ -221,13 +221,13 @@ void replay(const common_options& common, const replay_options& wanted) {
 
 void add_replay_command(command_line& to) {
   const auto wanted = std::make_shared<replay_options>();
-  auto* command =
-      to.add_command("replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
-              "  troupe replay cart.calls --pace 10 --expect p99=5ms\n"
-              "  troupe replay cart.calls --in-flight 1 --compare --ignore servedBy    in their order\n"
-              "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n"
-              "\nThe calls are real: an idempotent one puts back what it wrote when it was recorded.\n",
-              [&common = to.common, wanted] { replay(common, *wanted); });
+  auto* command = to.add_command(
+      "replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
+      "  troupe replay cart.calls --pace 10 --expect p99=5ms\n"
+      "  troupe replay cart.calls --in-flight 1 --compare --ignore servedBy    in their order\n"
+      "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n"
+      "\nThe calls are real: an idempotent one puts back what it wrote when it was recorded.\n",
+      [&common = to.common, wanted] { replay(common, *wanted); });
   command->add_option("FILE", wanted->file, "of troupe record")->required();
   auto* const pace = command->add_option("--pace", wanted->pace, "so many times as fast as they came")
                          ->check(number_between("0.001", "1000000"));
@@ -243,7 +243,8 @@ void add_replay_command(command_line& to) {
       ->allow_extra_args(false)
       ->type_name("FIELD")
       ->needs(compare);
-  command->add_flag("--list", wanted->list, "makes no call: prints each as a line of JSON")->excludes(compare);
+  command->add_flag("--list", wanted->list, "makes no call: prints each as a line of JSON")
+      ->excludes(compare);
   add_load_options(command, wanted->load)->excludes(pace);
 }
 

@@ -45,11 +45,11 @@ void restart(const common_options& common, std::vector<std::string> names, const
 void add_restart_command(command_line& to) {
   const auto nodes = std::make_shared<std::vector<std::string>>();
   const auto group = std::make_shared<std::string>();
-  auto* command =
-      to.add_command("restart", "Ends nodes and starts them again, one after the other; ended ones are started.",
-              "  troupe restart cart-2\n"
-              "  troupe restart --rolling cart       every replica, the next when one is ready\n",
-              [&common = to.common, nodes, group] { restart(common, *nodes, *group); });
+  auto* command = to.add_command(
+      "restart", "Ends nodes and starts them again, one after the other; ended ones are started.",
+      "  troupe restart cart-2\n"
+      "  troupe restart --rolling cart       every replica, the next when one is ready\n",
+      [&common = to.common, nodes, group] { restart(common, *nodes, *group); });
   command->add_option("NODE,--node", *nodes, "names, as troupe ps shows them");
   command->add_option("--rolling", *group, "all replicas of this group")->type_name("GROUP");
 }

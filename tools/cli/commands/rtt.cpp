@@ -5,11 +5,10 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "wire/text.hpp"
-
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -95,8 +94,8 @@ void rtt(const common_options& common, const std::string& node) {
 void add_rtt_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
   to.add_command("rtt", "Shows the round trips that the nodes have measured of each other.",
-          "  troupe rtt\n  troupe rtt cart-2              each of its peers\n",
-          [&common = to.common, node] { rtt(common, *node); })
+                 "  troupe rtt\n  troupe rtt cart-2              each of its peers\n",
+                 [&common = to.common, node] { rtt(common, *node); })
       ->add_option("NODE,--node", *node, "only of this one");
 }
 

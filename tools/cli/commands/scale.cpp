@@ -72,8 +72,8 @@ void scale(const common_options& common, const std::vector<std::string>& wanted)
 void add_scale_command(command_line& to) {
   const auto targets = std::make_shared<std::vector<std::string>>();
   to.add_command("scale", "Starts replicas, or ends those with the highest numbers.",
-          "  troupe scale cart=5\n  troupe scale cart=2 payment=3\n",
-          [&common = to.common, targets] { scale(common, *targets); })
+                 "  troupe scale cart=5\n  troupe scale cart=2 payment=3\n",
+                 [&common = to.common, targets] { scale(common, *targets); })
       ->add_option("SIZE", *targets, "GROUP=N: how many replicas a group should have")
       ->required()
       ->check(objection_to);

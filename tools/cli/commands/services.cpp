@@ -38,8 +38,9 @@ void services(const common_options& common, own_services own) {
 
 void add_services_command(command_line& to) {
   const auto own = std::make_shared<bool>(false);
-  to.add_command("services", "Shows the services and who has them.", "  troupe services\n  troupe services --all\n",
-          [&common = to.common, own] { services(common, *own ? own_services::shown : own_services::hidden); })
+  to.add_command(
+        "services", "Shows the services and who has them.", "  troupe services\n  troupe services --all\n",
+        [&common = to.common, own] { services(common, *own ? own_services::shown : own_services::hidden); })
       ->add_flag("--all", *own, "with those that every node has: troupe.Admin");
 }
 

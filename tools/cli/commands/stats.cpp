@@ -4,12 +4,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "wire/text.hpp"
-
 #include "../admin_json.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -137,7 +136,8 @@ void stats(const common_options& common, const std::string& node) {
 void add_stats_command(command_line& to) {
   const auto node = std::make_shared<std::string>();
   to.add_command("stats", "Shows what the services count; of one node also its links and counters.",
-          "  troupe stats\n  troupe stats cart-2\n", [&common = to.common, node] { stats(common, *node); })
+                 "  troupe stats\n  troupe stats cart-2\n",
+                 [&common = to.common, node] { stats(common, *node); })
       ->add_option("NODE,--node", *node, "only this one, and all of it");
 }
 

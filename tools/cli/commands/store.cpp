@@ -6,12 +6,12 @@
 
 #include <kj/encoding.h>
 
-#include "base/format_bytes.hpp"
-#include "node/ask_actor.hpp"
 #include <troupe/virtual_actors/storage/store.hpp>
-#include "virtual_actors/records.hpp"
 
 #include "../output.hpp"
+#include "base/format_bytes.hpp"
+#include "node/ask_actor.hpp"
+#include "virtual_actors/records.hpp"
 
 namespace troupe::command {
 
@@ -108,13 +108,14 @@ void add_store_command(command_line& to) {
   both->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
   command_line within{*both, to.common, to.chosen};
   for (auto* command :
-       {within.add_command("check", "Reads every row, counts them by service, and names those that are damaged.",
-                    "  troupe store check bank.db\n",
-                    [&common = to.common, place] { check_store(common, *place); }),
-        within.add_command("dump", "Prints a line of JSON for each actor. Times are microseconds, since 1970.",
-                    "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state' | base64 -d |\n"
-                    "    capnp convert flat:json bank.capnp AccountState\n",
-                    [place] { for_each_row(*place, dump_row); })})
+       {within.add_command(
+            "check", "Reads every row, counts them by service, and names those that are damaged.",
+            "  troupe store check bank.db\n", [&common = to.common, place] { check_store(common, *place); }),
+        within.add_command(
+            "dump", "Prints a line of JSON for each actor. Times are microseconds, since 1970.",
+            "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state' | base64 -d |\n"
+            "    capnp convert flat:json bank.capnp AccountState\n",
+            [place] { for_each_row(*place, dump_row); })})
     command->add_option("STORE", *place, "a file of SQLite's, or postgresql://HOST/DATABASE")->required();
 }
 

@@ -7,14 +7,13 @@
 #include <set>
 #include <string>
 
-#include "wire/text.hpp"
-
 #include "../../lib/until_interrupted.hpp"
 #include "../admin_json.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -96,11 +95,11 @@ void tap(const common_options& common, const tap_options& wanted) {
 
 void add_tap_command(command_line& to) {
   const auto wanted = std::make_shared<tap_options>();
-  auto* command =
-      to.add_command("tap", "Prints calls as they end, up to 4,000 a second of each node that makes them.",
-              "  troupe tap shop.Cart.get\n  troupe tap --failed\n"
-              "  troupe tap shop.Cart --slower 20ms             troupe explain CALL tells more of one\n",
-              [&common = to.common, wanted] { tap(common, *wanted); });
+  auto* command = to.add_command(
+      "tap", "Prints calls as they end, up to 4,000 a second of each node that makes them.",
+      "  troupe tap shop.Cart.get\n  troupe tap --failed\n"
+      "  troupe tap shop.Cart --slower 20ms             troupe explain CALL tells more of one\n",
+      [&common = to.common, wanted] { tap(common, *wanted); });
   command->add_option("SERVICE[.METHOD]", wanted->what, "only calls of it");
   command->add_option("--node", wanted->node, "only calls that this one makes")->type_name("NODE");
   command->add_flag("--failed", wanted->failed, "only those that were no success");

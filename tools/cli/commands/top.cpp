@@ -10,12 +10,11 @@
 
 #include <unistd.h>
 
-#include "wire/text.hpp"
-
 #include "../../lib/until_interrupted.hpp"
-#include "../fan_out.hpp"
 #include "../connection.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -200,10 +199,10 @@ void top(const common_options& common, const top_options& wanted) {
 
 void add_top_command(command_line& to) {
   const auto wanted = std::make_shared<top_options>();
-  auto* command =
-      to.add_command("top", "Shows who is called how often, and how long that takes, until it is interrupted.",
-              "  troupe top\n  troupe top shop.Cart --every 5s\n  troupe top --for 1s -o json\n",
-              [&common = to.common, wanted] { top(common, *wanted); });
+  auto* command = to.add_command(
+      "top", "Shows who is called how often, and how long that takes, until it is interrupted.",
+      "  troupe top\n  troupe top shop.Cart --every 5s\n  troupe top --for 1s -o json\n",
+      [&common = to.common, wanted] { top(common, *wanted); });
   command->add_option("SERVICE", wanted->service, "only this one");
   command->add_option("--node", wanted->node, "only what this one serves")->type_name("NODE");
   add_duration(command, "--every", wanted->every, "how long is counted at a time (1s)");

@@ -5,12 +5,12 @@
 #include <string>
 
 #include <troupe/rpc/trace_context.hpp>
-#include "wire/text.hpp"
 
+#include "../call_lookup.hpp"
 #include "../call_tree.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
-#include "../call_lookup.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 

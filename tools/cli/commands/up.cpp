@@ -24,11 +24,12 @@ void up(const common_options& common, const up_options& options) {
 
 void add_up_command(command_line& to) {
   const auto wanted = std::make_shared<up_options>();
-  auto* command = to.add_command("up", "Starts a cluster on this machine, and waits until every node is ready.",
-                       "  troupe up examples/shop                  a folder with a cluster.toml\n"
-                       "  troupe up shop.toml --cluster other      under another name\n"
-                       "  troupe up shop.toml -o json              with pids and addresses\n",
-                       [&common = to.common, wanted] { up(common, *wanted); });
+  auto* command =
+      to.add_command("up", "Starts a cluster on this machine, and waits until every node is ready.",
+                     "  troupe up examples/shop                  a folder with a cluster.toml\n"
+                     "  troupe up shop.toml --cluster other      under another name\n"
+                     "  troupe up shop.toml -o json              with pids and addresses\n",
+                     [&common = to.common, wanted] { up(common, *wanted); });
   command->add_option("PATH", wanted->path, "a cluster file, or a folder with a cluster.toml")->required();
   add_start_options(command, wanted->start);
 }

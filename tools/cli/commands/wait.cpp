@@ -50,9 +50,10 @@ void wait(const common_options& common, const wanted& what) {
 
 void add_wait_command(command_line& to) {
   const auto what = std::make_shared<wanted>();
-  auto* command = to.add_command("wait", "Waits until a service has its replicas; for scripts.",
-                       "  troupe wait shop.Cart\n  troupe wait shop.Cart --replicas 3 --timeout 1m\n",
-                       [&common = to.common, what] { wait(common, *what); });
+  auto* command =
+      to.add_command("wait", "Waits until a service has its replicas; for scripts.",
+                     "  troupe wait shop.Cart\n  troupe wait shop.Cart --replicas 3 --timeout 1m\n",
+                     [&common = to.common, what] { wait(common, *what); });
   command->add_option("SERVICE", what->service, "as troupe services shows it")->required();
   command->add_option("--replicas", what->replicas, "so many at least: 1")->type_name("NUMBER");
   add_duration(command, "--timeout", what->within, "or it fails; 30 s unless said");

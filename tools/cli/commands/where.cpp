@@ -1,14 +1,13 @@
 // where: which node owns a virtual actor, and what the store has of it.
 #include <nlohmann/json.hpp>
 
+#include "../actor_args.hpp"
+#include "../admin_json.hpp"
+#include "../connection.hpp"
+#include "../fan_out.hpp"
+#include "../output.hpp"
 #include "base/format_bytes.hpp"
 #include "wire/text.hpp"
-
-#include "../admin_json.hpp"
-#include "../fan_out.hpp"
-#include "../connection.hpp"
-#include "../actor_args.hpp"
-#include "../output.hpp"
 
 namespace troupe::command {
 

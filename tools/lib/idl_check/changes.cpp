@@ -5,11 +5,11 @@
 #include <utility>
 
 #include <troupe/base/ids.hpp>
-#include "rpc/annotation_table.hpp"
-#include "wire/annotations.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
 
+#include "rpc/annotation_table.hpp"
 #include "type_changes.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::idl_check {
 

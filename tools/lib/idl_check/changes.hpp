@@ -1,5 +1,6 @@
 // What differs between two releases: services and methods here, what they carry in type_changes.hpp.
-// framework/docs/upgrading.md has the rules for people, tests/end_to_end/cluster/interface_changes.txt as examples.
+// framework/docs/upgrading.md has the rules for people, tests/end_to_end/cluster/interface_changes.txt as
+// examples.
 #pragma once
 
 #include <vector>

@@ -19,7 +19,8 @@ std::string shell_word(const std::string& text) {
 }
 
 /// What it prints; nothing where it fails.
-std::optional<std::string> ask_git(const fs::path& in, const std::string& subcommand, const std::string& object) {
+std::optional<std::string> ask_git(const fs::path& in, const std::string& subcommand,
+                                   const std::string& object) {
   const auto line = "git -C " + shell_word(in) + " " + subcommand + " " + shell_word(object) + " 2>/dev/null";
   std::FILE* const output = ::popen(line.c_str(), "r");
   if (output == nullptr) return std::nullopt;

@@ -6,8 +6,9 @@
 
 #include <capnp/schema-parser.h>
 
-#include "wire/annotations.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "wire/annotations.hpp"
 
 namespace troupe::idl_check {
 

@@ -8,10 +8,11 @@
 #include <capnp/schema-loader.h>
 #include <kj/debug.h>
 
-#include "reflection/schema_text.hpp"
-#include "reflection/redaction.hpp"
-#include "wire/annotations.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "reflection/redaction.hpp"
+#include "reflection/schema_text.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::idl_check {
 

@@ -9,11 +9,11 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
-#include "security/authorization/authorization_policy.hpp"
-#include "base/name_validation.hpp"
 #include "base/did_you_mean.hpp"
+#include "base/name_validation.hpp"
 #include "config/registry.hpp"
 #include "config/toml.hpp"
+#include "security/authorization/authorization_policy.hpp"
 
 namespace troupe::local {
 

@@ -51,7 +51,7 @@ struct node_group {
   std::vector<std::string> environment;     // "NAME=value"
   std::filesystem::path working_directory;  // absolute, or empty: that of whoever starts it
   std::uint16_t first_port = 0;             // 0: free ones
-  std::string subcommand;                         // of a program that has some: it goes before the options
+  std::string subcommand;                   // of a program that has some: it goes before the options
 
   friend bool operator==(const node_group&, const node_group&) = default;
 };

@@ -7,12 +7,11 @@
 #include <set>
 #include <thread>
 
-#include "base/name_validation.hpp"
 #include "base/did_you_mean.hpp"
-#include "node/keyring_loader.hpp"
+#include "base/name_validation.hpp"
 #include "config/options_file.hpp"
-
 #include "free_ports.hpp"
+#include "node/keyring_loader.hpp"
 #include "secrets.hpp"
 
 namespace troupe::local {

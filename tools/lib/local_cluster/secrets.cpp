@@ -4,10 +4,11 @@
 #include <string_view>
 
 #include <troupe/base/principal.hpp>
-#include "security/certificate_authority.hpp"
-#include "security/private_file.hpp"
-#include "security/keyring_file.hpp"
+
 #include "node/keyring_loader.hpp"
+#include "security/certificate_authority.hpp"
+#include "security/keyring_file.hpp"
+#include "security/private_file.hpp"
 
 namespace troupe::local {
 

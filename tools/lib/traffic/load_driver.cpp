@@ -122,7 +122,8 @@ class load_driver {
 
 }  // namespace
 
-result<load_result> run_load(const plan& what, const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
+result<load_result> run_load(const plan& what,
+                             const std::function<bool(std::uint64_t, std::uint64_t)>& goes_on) {
   return load_driver(what).run(goes_on);
 }
 

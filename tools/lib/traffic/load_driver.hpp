@@ -51,6 +51,6 @@ struct load_result {
 /// Blocks until the last call has ended. `goes_on` is asked ten times a second, on this thread; after a no
 /// there are no more calls. Errors: those of `make`.
 result<load_result> run_load(const plan& what,
-                       const std::function<bool(std::uint64_t calls, std::uint64_t errors)>& goes_on);
+                             const std::function<bool(std::uint64_t calls, std::uint64_t errors)>& goes_on);
 
 }  // namespace troupe::traffic

@@ -12,10 +12,11 @@
 #include <kj/debug.h>
 #include <kj/io.h>
 
-#include "base/name_validation.hpp"
-#include "reflection/schema_nodes.hpp"
-#include "reflection/redaction.hpp"
 #include <troupe/detail/wire/kj_errors.hpp>
+
+#include "base/name_validation.hpp"
+#include "reflection/redaction.hpp"
+#include "reflection/schema_nodes.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::traffic {

@@ -53,7 +53,7 @@ struct comparison {
 }  // namespace
 
 std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
-                                    const std::vector<std::string>& ignored) {
+                                          const std::vector<std::string>& ignored) {
   comparison made{ignored, {}};
   made.fields("", was, is);
   return std::move(made.found);

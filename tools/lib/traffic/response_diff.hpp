@@ -17,6 +17,6 @@ struct response_diff {
 /// `ignored` paths with all that is below them. Throws kj::Exception where either cannot be read.
 /// REQUIRES: both are of one schema.
 std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
-                                    const std::vector<std::string>& ignored);
+                                          const std::vector<std::string>& ignored);
 
 }  // namespace troupe::traffic

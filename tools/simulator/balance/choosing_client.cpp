@@ -54,7 +54,7 @@ choosing_client::placed choosing_client::place(std::uint32_t slot, time_point no
   ++it.tries;
   const auto which = it.tries > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first;
   it.sent_as = host_.transmit(it.what.ref, it.at, slot, which,
-                               it.what.what.after == pick_request::again::bounced ? 0 : chooser_->bounce_at());
+                              it.what.what.after == pick_request::again::bounced ? 0 : chooser_->bounce_at());
   if (what_.attempt_timeout > duration{0}) {
     if (timers_.empty()) host_.wake_at(now + what_.attempt_timeout);
     timers_.push_back({now + what_.attempt_timeout, slot, it.life, it.tries});

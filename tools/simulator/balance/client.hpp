@@ -7,8 +7,8 @@
 #include <memory>
 #include <span>
 
-#include <troupe/rpc/criticality.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
+#include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/idempotency.hpp>
 
 #include "policy.hpp"

@@ -40,7 +40,8 @@ struct cell_result {
 };
 
 /// `file` is every cell of the scenario's file.
-threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell, const threshold& wanted);
+threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell,
+                       const threshold& wanted);
 
 /// Errors: invalid_argument for a policy that is not known.
 result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells, const comparison_options& how);

@@ -73,7 +73,7 @@ chart load_over_time(const cell_result& cell, const standing& whose) {
 }  // namespace
 
 threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell,
-                     const threshold& wanted) {
+                       const threshold& wanted) {
   return judge(wanted, [&](const std::string& who, const std::string& figure, const std::string& where) {
     const cell_result* whose = &cell;
     for (const auto* each : file)

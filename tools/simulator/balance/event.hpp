@@ -23,7 +23,7 @@ struct balance_event {
     probe_answered,     // subject: probe slot
     client_wakes,       // subject: router
     speed_changes,      // subject: server
-    incident_changes,    // subject: index into the timeline
+    incident_changes,   // subject: index into the timeline
     ticks,              // every 10 ms
     keep_alive,         // every 250 ms
   };

@@ -126,6 +126,6 @@ struct policy_context {
 std::vector<std::string> policy_names();
 /// Errors: invalid_argument listing the names.
 result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
-                                                  std::uint64_t seed);
+                                            std::uint64_t seed);
 
 }  // namespace troupe::simulator

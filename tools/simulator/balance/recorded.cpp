@@ -117,8 +117,7 @@ std::string advice(const cell_result& ranked, const std::string& declared_policy
   if (usual_will_do)
     return text + "none is more than 5% better than " + usual + ", which it has unless told otherwise\n";
   text += "best: " + policy_of(best);
-  if (best.policy.starts_with(built_in))
-    text += " (troupe policy " + what.file + " " + policy_of(best) + ")";
+  if (best.policy.starts_with(built_in)) text += " (troupe policy " + what.file + " " + policy_of(best) + ")";
   if (keeps_keys(usual) && !keeps_keys(policy_of(best)))
     text += "\nbut its interface asks for " + usual +
             ": what it costs when a key goes elsewhere is not simulated";

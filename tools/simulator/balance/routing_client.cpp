@@ -7,8 +7,8 @@
 
 namespace troupe::simulator {
 
-routing_client::routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on,
-                               time_point now)
+routing_client::routing_client(const scenario& what, const policy_context& of, std::uint64_t seed,
+                               client_host& on, time_point now)
     : what_(what),
       host_(on),
       zones_(of.zones),
@@ -45,7 +45,8 @@ void routing_client::answered(std::uint64_t tag, server_index from, const reply&
   what.load = came.load;
   what.advice = came.advice;
   if (came.how == ending::bounced) what.fate = retry::attempt_outcome::bounced;
-  if (came.how == ending::refused) what.fate = retry::attempt_outcome::refused, what.code = code::resource_exhausted;
+  if (came.how == ending::refused)
+    what.fate = retry::attempt_outcome::refused, what.code = code::resource_exhausted;
   if (came.how == ending::failure) what.code = code::internal, failing_ = {tag};
   core_.answered({tag}, what, now, out_);
   perform();

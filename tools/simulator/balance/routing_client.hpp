@@ -1,18 +1,18 @@
-// The whole router as a participant: router::router_core with its retries, backups and failover, driven as its
-// actor drives it, links and keep-alives included. "troupe" in the tables.
+// The whole router as a participant: router::router_core with its retries, backups and failover, driven as
+// its actor drives it, links and keep-alives included. "troupe" in the tables.
 #pragma once
 
 #include <vector>
 
-#include "router/core/router_core.hpp"
-
 #include "client.hpp"
+#include "router/core/router_core.hpp"
 
 namespace troupe::simulator {
 
 class routing_client : public client {
  public:
-  routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on, time_point now);
+  routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on,
+                 time_point now);
 
   std::uint32_t begin(const order& what, time_point now) override;
   void answered(std::uint64_t tag, server_index from, const reply& came, time_point now) override;

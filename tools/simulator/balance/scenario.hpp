@@ -167,8 +167,8 @@ struct scenario {
   std::string cell;  // "load .7, workers 4"; empty when there is one
   double x = 0;      // what the charts have on their horizontal axis: the last grid value that is a number
   std::vector<std::string> figures{"p99_ms"};  // the table's rows: a figure, or figure@window
-  std::vector<std::string> published;   // that "best_published" ranges over; empty: all but ours, oracles
-  std::vector<std::string> policies;  // who runs; empty: everybody
+  std::vector<std::string> published;  // that "best_published" ranges over; empty: all but ours, oracles
+  std::vector<std::string> policies;   // who runs; empty: everybody
   std::vector<threshold> thresholds;
 
   server_model servers;

@@ -123,12 +123,15 @@ void read_network(section from, scenario& into) {
 
 void read_incident(section& from, scenario& into) {
   incident it;
-  from.choice(
-      "kind", it.kind,
-      {named<incident_kind>{"slow", incident_kind::slow}, named<incident_kind>{"sinkhole", incident_kind::sinkhole},
-       named<incident_kind>{"frozen", incident_kind::frozen}, named<incident_kind>{"down", incident_kind::down},
-       named<incident_kind>{"outlier", incident_kind::outlier}, named<incident_kind>{"fails_method", incident_kind::fails_method},
-       named<incident_kind>{"appears", incident_kind::appears}, named<incident_kind>{"restart", incident_kind::restart}});
+  from.choice("kind", it.kind,
+              {named<incident_kind>{"slow", incident_kind::slow},
+               named<incident_kind>{"sinkhole", incident_kind::sinkhole},
+               named<incident_kind>{"frozen", incident_kind::frozen},
+               named<incident_kind>{"down", incident_kind::down},
+               named<incident_kind>{"outlier", incident_kind::outlier},
+               named<incident_kind>{"fails_method", incident_kind::fails_method},
+               named<incident_kind>{"appears", incident_kind::appears},
+               named<incident_kind>{"restart", incident_kind::restart}});
   if (!from.has("kind")) from.complain("this [[incident]] has no kind");
   std::vector<double> range{0, 0};
   from.numbers("servers", range, 0, into.servers.count - 1);

@@ -14,11 +14,11 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/detail/rpc/load_report.hpp>
+
 #include "admission/admission_controller.hpp"
 #include "admission/request_queue.hpp"
 #include "admission/service_time_estimator.hpp"
-#include <troupe/detail/rpc/load_report.hpp>
-
 #include "event.hpp"
 #include "request_table.hpp"
 #include "scenario.hpp"
@@ -27,7 +27,8 @@ namespace troupe::simulator {
 
 class server {
  public:
-  server(const server_model& model, server_index self, std::uint32_t routers, request_table& all, balance_event_queue& next);
+  server(const server_model& model, server_index self, std::uint32_t routers, request_table& all,
+         balance_event_queue& next);
 
   // --- Requests, each by its attempt's slot in the request table ---------------------------------------
 

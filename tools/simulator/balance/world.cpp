@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
-#include "choosing_client.hpp"
 #include "baselines/dynamic_score.hpp"
+#include "choosing_client.hpp"
 #include "routing_client.hpp"
 
 namespace troupe::simulator {
@@ -63,11 +63,11 @@ world::~world() = default;
 result<void> world::enter(const entrant& who) {
   if (const auto sound = options_with(who.settings); !sound) return sound.error();
   policy_context of{.servers = what_.servers.count,
-             .routers = what_.routers,
-             .workers = what_.servers.workers,
-             .deadline = what_.deadline,
-             .oracle = this,
-             .settings = who.settings};
+                    .routers = what_.routers,
+                    .workers = what_.servers.workers,
+                    .deadline = what_.deadline,
+                    .oracle = this,
+                    .settings = who.settings};
   // Speeds that were found in a recording are nobody's weights.
   if (what_.speed.base.size() > 1 && what_.arrivals.recorded.empty())
     for (const auto& each : places_) of.static_weights.push_back(each.base);

@@ -5,9 +5,8 @@
 #include <unordered_map>
 
 #include "admission/request_queue.hpp"
-#include "base/did_you_mean.hpp"
-
 #include "admission_strategy.hpp"
+#include "base/did_you_mean.hpp"
 
 namespace troupe::simulator {
 
@@ -224,10 +223,10 @@ class troupe_strategy final : public admission_strategy {
 };
 
 graph_policy troupe_policy(const char* name, const admission::options& options, bool throttles = true) {
-  return {
-      .name = name,
-      .make = [options](const graph_service&, std::uint64_t) { return std::make_unique<troupe_strategy>(options); },
-      .throttles = throttles};
+  return {.name = name,
+          .make = [options](const graph_service&,
+                            std::uint64_t) { return std::make_unique<troupe_strategy>(options); },
+          .throttles = throttles};
 }
 
 }  // namespace
@@ -243,7 +242,8 @@ const std::vector<graph_policy>& graph_policies() {
       {"breakwater",
        [](const graph_service& of, std::uint64_t) { return std::make_unique<breakwater_strategy>(of.work); }},
       {"rajomon",
-       [](const graph_service& of, std::uint64_t) { return std::make_unique<rajomon_strategy>(of.work); }, true},
+       [](const graph_service& of, std::uint64_t) { return std::make_unique<rajomon_strategy>(of.work); },
+       true},
       {.name = "topfull",
        .make = [](const graph_service&, std::uint64_t) { return std::make_unique<plain_strategy>(); },
        .limits_entries = true},

@@ -9,11 +9,11 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
-#include "router/retry/throttle.hpp"
 
 #include "../event_queue.hpp"
 #include "admission_strategy.hpp"
 #include "entry_limits.hpp"
+#include "router/retry/throttle.hpp"
 #include "scenario.hpp"
 
 namespace troupe::simulator {

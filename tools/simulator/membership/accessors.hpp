@@ -5,6 +5,7 @@
 #include <string>
 
 #include <troupe/base/hash.hpp>
+
 #include "membership/swim/swim.hpp"
 
 namespace troupe::simulator {

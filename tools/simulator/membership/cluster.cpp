@@ -17,7 +17,10 @@ constexpr std::size_t cold_bytes = 8 << 20;
 }  // namespace
 
 cluster::cluster(const cluster_options& how)
-    : how_(how), random_(mix(how.seed)), network_(how.conditions, mix(how.seed + 1)), checker_(how.watched_max) {
+    : how_(how),
+      random_(mix(how.seed)),
+      network_(how.conditions, mix(how.seed + 1)),
+      checker_(how.watched_max) {
   if (network_.disturbed()) disturbed_until(never);
   if (how.tolerant) checker_.tolerate();
 }

@@ -15,12 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "membership/swim/swim.hpp"
-
 #include "../event_queue.hpp"
+#include "invariant_checker.hpp"
+#include "membership/swim/swim.hpp"
 #include "modes.hpp"
 #include "network.hpp"
-#include "invariant_checker.hpp"
 
 namespace troupe::simulator {
 
@@ -187,7 +186,8 @@ class cluster {
   void trace(std::uint64_t what) { trace_ = mix(trace_ ^ what) + 1; }
 
   template <class Act>
-  void perform(std::uint32_t node, Act&& act, invariant_checker::arrival how = invariant_checker::arrival::first);
+  void perform(std::uint32_t node, Act&& act,
+               invariant_checker::arrival how = invariant_checker::arrival::first);
   void settle(std::uint32_t node, membership::actions& out, invariant_checker::arrival how);
   void schedule(std::uint32_t node);
   void perform_occurrence(const occurrence& what);

@@ -88,7 +88,8 @@ void cluster::packet_comes(const occurrence& what) {
     return it.buffered.push_back(what.slot);
   }
   if (replayed) ++counted_.replays;
-  arrive(what.slot, what.node, replayed ? invariant_checker::arrival::replay : invariant_checker::arrival::first);
+  arrive(what.slot, what.node,
+         replayed ? invariant_checker::arrival::replay : invariant_checker::arrival::first);
 }
 
 void cluster::arrive(std::uint32_t slot, std::uint32_t to, invariant_checker::arrival how) {

@@ -15,7 +15,8 @@ std::uint32_t millis(time_point at) { return static_cast<std::uint32_t>(at.time_
 
 }  // namespace
 
-invariant_checker::invariant_checker(std::size_t watched_max) : watched_max_(static_cast<std::uint32_t>(watched_max)) {}
+invariant_checker::invariant_checker(std::size_t watched_max)
+    : watched_max_(static_cast<std::uint32_t>(watched_max)) {}
 
 invariant_checker::sight& invariant_checker::view::at(std::uint32_t subject) {
   const auto page = subject / page_size;
@@ -36,7 +37,8 @@ std::optional<std::uint32_t> invariant_checker::node_of(node_id who) const {
   return found->second;
 }
 
-std::optional<membership::state> invariant_checker::seen(std::uint32_t observer, std::uint32_t subject) const {
+std::optional<membership::state> invariant_checker::seen(std::uint32_t observer,
+                                                         std::uint32_t subject) const {
   const auto* held = observer < views_.size() ? views_[observer].find(subject) : nullptr;
   if (held == nullptr || !held->known) return std::nullopt;
   return held->state;
@@ -233,8 +235,10 @@ void invariant_checker::follow(std::uint32_t subject, time_point now) {
 
 // --- The views -------------------------------------------------------------------------------------------
 
-const invariant_checker::life_record* invariant_checker::check_standing(std::uint32_t observer, std::uint32_t subject,
-                                                    const membership::event& what, time_point now) {
+const invariant_checker::life_record* invariant_checker::check_standing(std::uint32_t observer,
+                                                                        std::uint32_t subject,
+                                                                        const membership::event& what,
+                                                                        time_point now) {
   auto& about = truth_[subject];
   const auto& said = what.subject;
   const auto where =
@@ -273,8 +277,8 @@ bool invariant_checker::takes_back(const sight& held, const membership::event& w
 }
 
 void invariant_checker::check_step(std::uint32_t observer, std::uint32_t subject, const sight& held,
-                         std::uint32_t which, const membership::event& what, arrival how,
-                         const circumstances& why, time_point now) {
+                                   std::uint32_t which, const membership::event& what, arrival how,
+                                   const circumstances& why, time_point now) {
   const auto& said = what.subject;
   const auto where = truth_[observer].name + " on " + truth_[subject].name + " (" +
                      std::string(to_string(what.kind)) + "): ";
@@ -309,7 +313,7 @@ void invariant_checker::check_step(std::uint32_t observer, std::uint32_t subject
 }
 
 void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subject, const sight& held,
-                          const membership::event& what, const circumstances& why, time_point now) {
+                                    const membership::event& what, const circumstances& why, time_point now) {
   auto& about = truth_[subject];
   const auto& sees = truth_[observer];
   if (!about.running || about.lives.back().epoch != what.subject.self.epoch) return;
@@ -328,7 +332,8 @@ void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subjec
     break_rule(8, sees.name + ", isolated, holds " + about.name + " dead by its own word", now);
 }
 
-void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t subject, const membership::event& what) {
+void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t subject,
+                                        const membership::event& what) {
   if (node_of(what.subject.accuser) != observer) return;
   ++counted_.suspicions_by_hand;
   const auto& about = truth_[subject];
@@ -336,7 +341,7 @@ void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t su
 }
 
 void invariant_checker::observe(std::uint32_t observer, const membership::event& what, arrival how,
-                      const circumstances& why, time_point now) {
+                                const circumstances& why, time_point now) {
   const auto kind = static_cast<std::size_t>(what.kind);
   if (kind < counted_.events.size()) ++counted_.events[kind];
   const auto subject = node_of(what.subject.self.node);

@@ -1,8 +1,8 @@
 // What is true, what each node believes, and the rules that neither may break.
 //
-// The invariant checker sees every event of every core and keeps its own copy of every view, 24 bytes a pair, built
-// from the events alone: so a change without an event shows, and an event without a change. Agreement is
-// counted, not searched for: two sums say at any moment how many pairs are wrong, and a step of any view
+// The invariant checker sees every event of every core and keeps its own copy of every view, 24 bytes a pair,
+// built from the events alone: so a change without an event shows, and an event without a change. Agreement
+// is counted, not searched for: two sums say at any moment how many pairs are wrong, and a step of any view
 // costs O(1).
 //
 // The rules are the invariants of the simulation: 1 incarnations are raised by their owner only; 2 nobody is

@@ -1,8 +1,9 @@
 // The network between simulated nodes: what becomes of a packet, or of the bytes of a stream.
 //
-// Faults are laid over the network conditions, any number at a time. A fault that names peers as well is looked at for
-// every packet; one that names only nodes, or none, is folded into a number a node, so that it costs nothing.
-// Streams are TCP's: loss costs them time, by doubling timeouts, and breaks them when it goes on.
+// Faults are laid over the network conditions, any number at a time. A fault that names peers as well is
+// looked at for every packet; one that names only nodes, or none, is folded into a number a node, so that it
+// costs nothing. Streams are TCP's: loss costs them time, by doubling timeouts, and breaks them when it goes
+// on.
 #pragma once
 
 #include <cstdint>

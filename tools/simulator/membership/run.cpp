@@ -82,7 +82,8 @@ class performance {
 
   static cluster_options options_for(const cluster_scenario& what, const membership_mode& mode,
                                      std::uint64_t seed) {
-    cluster_options how{.mode = mode, .conditions = what.conditions, .skew = what.skew, .services = what.services};
+    cluster_options how{
+        .mode = mode, .conditions = what.conditions, .skew = what.skew, .services = what.services};
     if (mode.name == "ours") how.mode.settings = with_settings(how.mode.settings, what.settings).value();
     how.mode.settings.members_max = std::max<std::size_t>(how.mode.settings.members_max, what.nodes + 16);
     how.watched_max =

@@ -1,5 +1,5 @@
-// Scenarios times modes times seeds: medians, quantiles, the table with its thresholds, JSON, charts; and many
-// schedules of random faults in a row.
+// Scenarios times modes times seeds: medians, quantiles, the table with its thresholds, JSON, charts; and
+// many schedules of random faults in a row.
 #pragma once
 
 #include <cstdint>

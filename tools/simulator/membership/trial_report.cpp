@@ -52,7 +52,7 @@ std::optional<double> figure_in(const std::vector<const trial_result*>& file, co
 }
 
 threshold_result judge(const std::vector<const trial_result*>& file, const trial_result& cell,
-                     const threshold& wanted) {
+                       const threshold& wanted) {
   return judge(wanted, [&](const std::string& who, const std::string& figure, const std::string& where) {
     const auto* whose = &cell;
     for (const auto* each : file)

@@ -20,7 +20,7 @@ class replica_estimates {
  public:
   /// As of the last look at `method`. All must outlive it.
   replica_estimates(const options& settings, const replica_table& everyone, const service_stats& known,
-            const method_stats& method)
+                    const method_stats& method)
       : settings_(&settings), everyone_(&everyone), known_(&known), method_(&method) {}
 
   const options& settings() const { return *settings_; }

@@ -30,9 +30,9 @@
 #include <variant>
 #include <vector>
 
-#include <troupe/detail/base/field_count.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/base/field_count.hpp>
 
 namespace troupe {
 

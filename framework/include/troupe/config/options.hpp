@@ -1,7 +1,7 @@
 // How a node is set up: from code, from a TOML file, from the command line, each overriding the one before.
 //
-// What each option is, and its bounds, stands in the lists of the sections; framework/docs/options.md has them
-// all, and says how they are written.
+// What each option is, and its bounds, stands in the lists of the sections; framework/docs/options.md has
+// them all, and says how they are written.
 #pragma once
 
 #include <cstddef>
@@ -14,17 +14,17 @@
 #include <troupe/base/option_list.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/config/program_options.hpp>
 #include <troupe/gateway/interface/options.hpp>
+#include <troupe/interceptor.hpp>
 #include <troupe/membership/discovery_options.hpp>
 #include <troupe/membership/swim/options.hpp>
-#include <troupe/config/program_options.hpp>
-#include <troupe/router/core/options.hpp>
-#include <troupe/interceptor.hpp>
-#include <troupe/server/service_config.hpp>
-#include <troupe/server/server_options.hpp>
 #include <troupe/net/keep_alive.hpp>
 #include <troupe/net/link_limits.hpp>
 #include <troupe/net/tls_mode.hpp>
+#include <troupe/router/core/options.hpp>
+#include <troupe/server/server_options.hpp>
+#include <troupe/server/service_config.hpp>
 #include <troupe/wire/features.hpp>
 
 namespace troupe {

@@ -18,15 +18,15 @@
 #include <vector>
 
 #include <troupe/balancing/policy.hpp>
-#include <troupe/membership/swim/member.hpp>
+#include <troupe/client.hpp>
 #include <troupe/config/options.hpp>
+#include <troupe/membership/swim/member.hpp>
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/router/core/recent_calls.hpp>
 #include <troupe/router/core/service_options.hpp>
-#include <troupe/client.hpp>
+#include <troupe/server/service_config.hpp>
 #include <troupe/service.hpp>
 #include <troupe/virtual_actor.hpp>
-#include <troupe/server/service_config.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
 namespace troupe {

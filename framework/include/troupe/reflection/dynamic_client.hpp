@@ -11,8 +11,8 @@
 #include <capnp/any.h>
 #include <capnp/dynamic.h>
 
-#include <troupe/rpc/method_traits.hpp>
 #include <troupe/client.hpp>
+#include <troupe/rpc/method_traits.hpp>
 #include <troupe/stream_response.hpp>
 #include <troupe/upload.hpp>
 

@@ -2,8 +2,8 @@
 // kept in generated code, copied whole into each call, and acted on by the router.
 //
 // Adding a fact: an annotation in idl/troupe/annotations.capnp, a member here, an entry in the table of
-// annotation_table.cpp, and whatever acts on it. What reads schemas, generates code and shows interfaces works
-// from that table.
+// annotation_table.cpp, and whatever acts on it. What reads schemas, generates code and shows interfaces
+// works from that table.
 #pragma once
 
 #include <chrono>

@@ -27,8 +27,8 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include <troupe/node/node.hpp>
 #include <troupe/net/link_fault.hpp>
+#include <troupe/node/node.hpp>
 
 namespace troupe::testing {
 

@@ -1,4 +1,5 @@
 #include "balancing/policies/by_latency.hpp"
+
 #include "balancing/policies/pick_min.hpp"
 
 namespace troupe::balancing {

@@ -1,7 +1,7 @@
+#include "balancing/policies/by_success_rate.hpp"
+
 #include <algorithm>
 #include <limits>
-
-#include "balancing/policies/by_success_rate.hpp"
 
 namespace troupe::balancing {
 

@@ -5,8 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "balancing/policies/by_load.hpp"
 #include <troupe/balancing/policy.hpp>
+
+#include "balancing/policies/by_load.hpp"
 
 namespace troupe::balancing {
 

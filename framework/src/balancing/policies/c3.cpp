@@ -1,4 +1,5 @@
 #include "balancing/policies/c3.hpp"
+
 #include "balancing/policies/pick_min.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 

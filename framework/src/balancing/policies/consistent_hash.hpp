@@ -5,8 +5,9 @@
 
 #include <string_view>
 
-#include "balancing/policies/dynamic_score.hpp"
 #include <troupe/balancing/policy.hpp>
+
+#include "balancing/policies/dynamic_score.hpp"
 
 namespace troupe::balancing {
 

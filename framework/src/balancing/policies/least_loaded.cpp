@@ -1,4 +1,5 @@
 #include "balancing/policies/least_loaded.hpp"
+
 #include "balancing/policies/p2c.hpp"
 
 namespace troupe::balancing {

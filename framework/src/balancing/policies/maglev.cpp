@@ -1,4 +1,5 @@
 #include "balancing/policies/maglev.hpp"
+
 #include "balancing/replica_table.hpp"
 
 namespace troupe::balancing {

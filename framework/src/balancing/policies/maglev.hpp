@@ -10,9 +10,10 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/balancing/policy.hpp>
+
 #include "balancing/policies/dynamic_score.hpp"
 #include "balancing/policies/maglev_table.hpp"
-#include <troupe/balancing/policy.hpp>
 
 namespace troupe::balancing {
 

@@ -1,6 +1,7 @@
+#include "balancing/policies/maglev_table.hpp"
+
 #include <algorithm>
 
-#include "balancing/policies/maglev_table.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {

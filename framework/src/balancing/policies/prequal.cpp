@@ -1,7 +1,7 @@
+#include "balancing/policies/prequal.hpp"
+
 #include <algorithm>
 #include <span>
-
-#include "balancing/policies/prequal.hpp"
 
 namespace troupe::balancing {
 

@@ -7,8 +7,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "balancing/policies/by_latency.hpp"
 #include <troupe/balancing/policy.hpp>
+
+#include "balancing/policies/by_latency.hpp"
 
 namespace troupe::balancing {
 

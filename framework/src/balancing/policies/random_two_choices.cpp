@@ -1,5 +1,6 @@
-#include "balancing/policies/p2c.hpp"
 #include "balancing/policies/random_two_choices.hpp"
+
+#include "balancing/policies/p2c.hpp"
 
 namespace troupe::balancing {
 

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "balancing/policies/round_robin.hpp"
+
+#include <algorithm>
 
 namespace troupe::balancing {
 

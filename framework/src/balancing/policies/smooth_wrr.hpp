@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <troupe/balancing/candidates.hpp>
+
 #include "balancing/replica_table.hpp"
 
 namespace troupe::balancing {

@@ -7,8 +7,9 @@
 
 #include <string_view>
 
-#include "balancing/policies/smooth_wrr.hpp"
 #include <troupe/balancing/policy.hpp>
+
+#include "balancing/policies/smooth_wrr.hpp"
 
 namespace troupe::balancing {
 

@@ -1,6 +1,7 @@
+#include "balancing/stats/error_streaks.hpp"
+
 #include <cmath>
 
-#include "balancing/stats/error_streaks.hpp"
 #include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {

@@ -1,17 +1,18 @@
+#include "balancing/stats/fleet_baseline.hpp"
+
 #include <algorithm>
 #include <cmath>
 
 #include "balancing/cost_model.hpp"
 #include "balancing/stats/quantile.hpp"
-#include "balancing/stats/fleet_baseline.hpp"
 
 namespace troupe::balancing {
 
 namespace {
 
-constexpr double baseline_max_age = .01;  // s
-constexpr double baseline_path_decay = .5;     // s
-constexpr double scale_fading = 2;     // s
+constexpr double baseline_max_age = .01;    // s
+constexpr double baseline_path_decay = .5;  // s
+constexpr double scale_fading = 2;          // s
 constexpr double followers = .5;  // how much of what others have in flight is taken to follow our choices
 constexpr double news_remembered = 1.5;  // times the median age of what the replicas last told
 constexpr double hot_waiting = 1;        // requests waiting per worker, beyond the one it serves
@@ -33,7 +34,7 @@ void fleet_baseline::learn_there(double there, double under_way) {
 }
 
 void fleet_baseline::refresh(std::span<const replica_stats> all, double decay, double seconds,
-                    std::vector<double>& scratch) {
+                             std::vector<double>& scratch) {
   if (refreshed_ >= 0 && seconds - refreshed_ < baseline_max_age) return;
   refreshed_ = seconds;
   double own = 0;

@@ -1,9 +1,9 @@
+#include "balancing/stats/latency_histogram.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdint>
-
-#include "balancing/stats/latency_histogram.hpp"
 
 namespace troupe::balancing {
 

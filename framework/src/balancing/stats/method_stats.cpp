@@ -1,7 +1,8 @@
+#include "balancing/stats/method_stats.hpp"
+
 #include <algorithm>
 #include <cmath>
 
-#include "balancing/stats/method_stats.hpp"
 #include "balancing/stats/quantile.hpp"
 
 namespace troupe::balancing {
@@ -76,7 +77,7 @@ bool method_stats::is_slow(double trip, double depth, double usual_path) const {
 }
 
 void method_stats::refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all,
-                              double seconds, std::vector<double>& scratch) {
+                           double seconds, std::vector<double>& scratch) {
   refreshed_ = at_.refreshed = at_.seconds = seconds;
   at_.path = of.path();
   p50_ = round_trip_.quantile(.5);

@@ -10,17 +10,18 @@
 #include <span>
 #include <vector>
 
-#include "balancing/stats/suspend_time_estimator.hpp"
+#include <troupe/balancing/options.hpp>
+#include <troupe/balancing/replica.hpp>
+
+#include "balancing/cost_model.hpp"
 #include "balancing/ejection.hpp"
 #include "balancing/stats/error_streaks.hpp"
-#include "balancing/cost_model.hpp"
-#include "balancing/stats/latency_histogram.hpp"
-#include "balancing/stats/pick_baseline.hpp"
-#include <troupe/balancing/options.hpp>
-#include "balancing/stats/outcome_counts.hpp"
-#include <troupe/balancing/replica.hpp>
-#include "balancing/stats/replica_stats.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
+#include "balancing/stats/latency_histogram.hpp"
+#include "balancing/stats/outcome_counts.hpp"
+#include "balancing/stats/pick_baseline.hpp"
+#include "balancing/stats/replica_stats.hpp"
+#include "balancing/stats/suspend_time_estimator.hpp"
 #include "base/running_median.hpp"
 
 namespace troupe::balancing {
@@ -62,7 +63,8 @@ class method_stats {
   /// Replicas have come or gone: the medians are to be refreshed at the next look.
   void forget() { refreshed_ = -1; }
   bool is_due(double seconds, double every) const { return refreshed_ < 0 || seconds - refreshed_ >= every; }
-  /// What is usual, as of now; `trust` of latency_predictability. A pass over all replicas; `scratch` is overwritten.
+  /// What is usual, as of now; `trust` of latency_predictability. A pass over all replicas; `scratch` is
+  /// overwritten.
   void refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all, double seconds,
                std::vector<double>& scratch);
   /// What is taken at every look.
@@ -100,11 +102,11 @@ class method_stats {
 
   const options* settings_;
   balancing::ejection ejection_;
-  std::vector<outcome_counts> counts_;  // by replica
+  std::vector<outcome_counts> counts_;           // by replica
   std::vector<suspend_time_estimator> awaited_;  // by replica
-  running_median awaited_usual_;        // over all replicas that are not outliers, s
-  double awaited_best_ = 0;             // the lowest median of a replica, s
-  double long_await_share_ = 0;         // of the samples of all replicas
+  running_median awaited_usual_;                 // over all replicas that are not outliers, s
+  double awaited_best_ = 0;                      // the lowest median of a replica, s
+  double long_await_share_ = 0;                  // of the samples of all replicas
   error_streaks errors_;
   double errors_upper_ = 0;      // the upper quartile of the replicas' error shares
   std::uint32_t successes_ = 0;  // in `at_.success_latency`

@@ -1,7 +1,7 @@
+#include "balancing/stats/outcome_counts.hpp"
+
 #include <algorithm>
 #include <cmath>
-
-#include "balancing/stats/outcome_counts.hpp"
 
 namespace troupe::balancing {
 
@@ -17,9 +17,7 @@ constexpr duration success_half_life = 10s;
 constexpr duration doubt_period = 10s;
 
 /// Of a count, `seconds` later.
-double left(double seconds) {
-  return std::exp(-seconds * ln2 / to_seconds(success_half_life));
-}
+double left(double seconds) { return std::exp(-seconds * ln2 / to_seconds(success_half_life)); }
 
 }  // namespace
 

@@ -8,8 +8,9 @@
 
 #include <cstdint>
 
-#include "balancing/stats/pick_baseline.hpp"
 #include <troupe/balancing/options.hpp>
+
+#include "balancing/stats/pick_baseline.hpp"
 
 namespace troupe::balancing {
 

@@ -1,7 +1,7 @@
+#include "balancing/stats/replica_stats.hpp"
+
 #include <algorithm>
 #include <cmath>
-
-#include "balancing/stats/replica_stats.hpp"
 
 namespace troupe::balancing {
 

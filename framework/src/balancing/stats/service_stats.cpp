@@ -1,10 +1,12 @@
+#include "balancing/stats/service_stats.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
-#include "balancing/stats/service_stats.hpp"
-#include "balancing/cost_model.hpp"
 #include <troupe/base/hash.hpp>
+
+#include "balancing/cost_model.hpp"
 
 namespace troupe::balancing {
 
@@ -146,15 +148,16 @@ void service_stats::probed(replica_index replica, const rpc::load_report& load, 
 
 // Not by the next mean that the replica tells, which holds most of the requests that this one did: by one
 // more request.
-void service_stats::learn_trust(const replica_stats& it, const method_stats& of,
-                           const rpc::time_spent& spent, double seconds) {
+void service_stats::learn_trust(const replica_stats& it, const method_stats& of, const rpc::time_spent& spent,
+                                double seconds) {
   const double usually = baseline_.service();
   if (it.service <= 0 || usually <= 0 || spent.worked <= 0s || !of.is_measured()) return;
   const double held = (it.service / usually - 1) * service_kept(it, baseline_.memory(), seconds);
   predictability_.learn(1 + held, to_seconds(spent.worked) / of.at().base);
 }
 
-void service_stats::take_report(replica_stats& it, const rpc::load_report& load, asked_by why, double seconds) {
+void service_stats::take_report(replica_stats& it, const rpc::load_report& load, asked_by why,
+                                double seconds) {
   if (!it.take_load(load, why, seconds)) return;
   // A new router assumes that all replicas are as large as the first one that reports. Otherwise that one
   // would seem to have most of the capacity.
@@ -167,7 +170,8 @@ void service_stats::take_report(replica_stats& it, const rpc::load_report& load,
   it.service_at = it.reported - to_seconds(load.service_age);
 }
 
-void service_stats::take_latency(replica_index i, method_stats& of, const attempt_result& how, time_point now) {
+void service_stats::take_latency(replica_index i, method_stats& of, const attempt_result& how,
+                                 time_point now) {
   replica_stats& it = replicas_[i];
   const double seconds = seconds_at(now);
   const double awaited = how.load != nullptr ? to_seconds(how.load->spent.awaited) : 0;
@@ -190,7 +194,8 @@ void service_stats::take_latency(replica_index i, method_stats& of, const attemp
 
 // What the report leaves unexplained of the round trip is its path's. Where it does not tell of this very
 // request, the means stand in for it, and what the path leaves is the request's.
-double service_stats::service_reported(replica_stats& it, const attempt_result& how, double trip, double seconds) {
+double service_stats::service_reported(replica_stats& it, const attempt_result& how, double trip,
+                                       double seconds) {
   const rpc::time_spent& spent = how.load->spent;
   const bool told = spent.total() > 0s;
   // Where the report is late, a request that took longer than it says is news, and the path has it meanwhile.
@@ -208,7 +213,7 @@ double service_stats::service_reported(replica_stats& it, const attempt_result& 
 // A call that nobody waited for has told how long it takes at least, and a failure that it took so long; but
 // what the replica has told of itself since it began says more.
 void service_stats::at_least(replica_stats& it, const method_stats& of, const attempt_result& how,
-                        double seconds) {
+                             double seconds) {
   if (!of.is_measured() || it.quiet_since > seconds_at(how.started)) return;
   const pick_baseline& at = of.at();
   const double path = std::max(expected_path(it, baseline_.path(), seconds, baseline_.memory()), 0.);

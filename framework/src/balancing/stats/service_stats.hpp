@@ -14,13 +14,14 @@
 #include <span>
 #include <vector>
 
-#include "balancing/attempt_result.hpp"
-#include "balancing/ejection.hpp"
-#include "balancing/stats/method_stats.hpp"
 #include <troupe/balancing/options.hpp>
 #include <troupe/balancing/replica.hpp>
-#include "balancing/stats/replica_stats.hpp"
+
+#include "balancing/attempt_result.hpp"
+#include "balancing/ejection.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
+#include "balancing/stats/method_stats.hpp"
+#include "balancing/stats/replica_stats.hpp"
 
 namespace troupe::balancing {
 
@@ -122,7 +123,7 @@ class service_stats {
   std::vector<bool> present_;  // by replica
   std::size_t present_count_ = 0;
   std::vector<std::optional<method_stats>> methods_;  // by group
-  std::vector<std::uint32_t> used_;                      // groups
+  std::vector<std::uint32_t> used_;                   // groups
   fleet_baseline baseline_;
   latency_predictability predictability_;
   bool has_reports_ = false;  // any replica has sent a load report

@@ -1,3 +1,5 @@
+#include "gateway/capnp_rpc/rpc_protocol.hpp"
+
 #include <memory>
 #include <string>
 #include <utility>
@@ -6,8 +8,8 @@
 #include <capnp/rpc-twoparty.h>
 
 #include <troupe/gateway.capnp.h>
+
 #include "gateway/buffered_call.hpp"
-#include "gateway/capnp_rpc/rpc_protocol.hpp"
 #include "gateway/capnp_rpc/rpc_stream.hpp"
 
 namespace troupe::gateway {

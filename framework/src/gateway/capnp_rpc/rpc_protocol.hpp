@@ -4,12 +4,13 @@
 
 #include <memory>
 
-#include "gateway/authenticator.hpp"
-#include "gateway/schema_cache.hpp"
 #include <troupe/gateway/interface/options.hpp>
+
+#include "gateway/authenticator.hpp"
+#include "gateway/inflight_tracker.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/protocol.hpp"
-#include "gateway/inflight_tracker.hpp"
+#include "gateway/schema_cache.hpp"
 
 namespace troupe::gateway {
 

@@ -1,3 +1,5 @@
+#include "gateway/capnp_rpc/rpc_stream.hpp"
+
 #include <utility>
 
 #include <capnp/message.h>
@@ -5,7 +7,6 @@
 #include <capnp/serialize.h>
 #include <kj/debug.h>
 
-#include "gateway/capnp_rpc/rpc_stream.hpp"
 #include <troupe/detail/wire/validation.hpp>
 
 namespace troupe::gateway {

@@ -4,9 +4,10 @@
 // reading while too much output is queued or the budget is exhausted. It fails, which closes the connection,
 // if the budget stays exhausted or a large message does not arrive within `gateway.body_within`.
 //
-// Each message is validated on arrival (troupe/detail/wire/validation.hpp), and an invalid one closes the connection. The
-// gateway copies parameters into a request, so aliased pointers would multiply their size. The connection
-// is also closed for any protocol feature that clients do not need, because its memory would not be counted.
+// Each message is validated on arrival (troupe/detail/wire/validation.hpp), and an invalid one closes the
+// connection. The gateway copies parameters into a request, so aliased pointers would multiply their size.
+// The connection is also closed for any protocol feature that clients do not need, because its memory would
+// not be counted.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +20,9 @@
 #include <capnp/serialize-async.h>
 #include <kj/async-io.h>
 
-#include "gateway/client_connection.hpp"
 #include <troupe/gateway/interface/options.hpp>
+
+#include "gateway/client_connection.hpp"
 
 namespace troupe::gateway {
 

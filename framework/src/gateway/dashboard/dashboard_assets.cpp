@@ -1,7 +1,7 @@
+#include "gateway/dashboard/dashboard_assets.hpp"
+
 #include <algorithm>
 #include <string>
-
-#include "gateway/dashboard/dashboard_assets.hpp"
 
 namespace troupe::gateway {
 

@@ -1,3 +1,5 @@
+#include "gateway/http/admin_api.hpp"
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -9,11 +11,11 @@
 
 #include <troupe/admin.capnp.h>
 #include <troupe/base/principal.hpp>
+#include <troupe/reflection/json.hpp>
+
 #include "base/json_writer.hpp"
-#include "gateway/http/admin_api.hpp"
 #include "gateway/http/response_stream_writer.hpp"
 #include "gateway/promise_adapter.hpp"
-#include <troupe/reflection/json.hpp>
 
 namespace troupe::gateway {
 
@@ -42,8 +44,8 @@ admin_api::admin_api(const node_interface& node, kj::Timer& timer, shutdown_sign
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
 
 kj::Maybe<kj::Promise<void>> admin_api::answer(kj::HttpMethod verb, kj::StringPtr url,
-                                                const std::string& principal, request::stream_form form,
-                                                const responder& to) {
+                                               const std::string& principal, request::stream_form form,
+                                               const responder& to) {
   if (!url.startsWith("/api/")) return nullptr;
   const bool reads = verb == kj::HttpMethod::GET || verb == kj::HttpMethod::HEAD;
   if (!reads && verb != kj::HttpMethod::POST)
@@ -64,7 +66,7 @@ kj::Maybe<kj::Promise<void>> admin_api::answer(kj::HttpMethod verb, kj::StringPt
 }
 
 result<admin_api::question_ptr> admin_api::read(kj::StringPtr url,
-                                                  std::span<const std::string_view> among) const {
+                                                std::span<const std::string_view> among) const {
   auto parsed = kj::Url::tryParse(url, kj::Url::HTTP_REQUEST);
   KJ_IF_MAYBE (where, parsed) {
     const std::string name = where->path.size() == 2 ? where->path[1].cStr() : "";
@@ -85,7 +87,7 @@ result<admin_api::question_ptr> admin_api::read(kj::StringPtr url,
 }
 
 kj::Promise<void> admin_api::ask(const question_ptr& what, const std::vector<named_node>& members,
-                                  request::stream_form form, const responder& to) {
+                                 request::stream_form form, const responder& to) {
   if (what->node == "*" && !what->method->item)
     return ask_all(what, members).then([to](const reply& said) { return to.say(said); });
   const auto one = whom(*what, members);
@@ -130,7 +132,7 @@ kj::Promise<reply> admin_api::ask_all(const question_ptr& what, const std::vecto
 }
 
 kj::Promise<void> admin_api::follow(const question_ptr& what, node_id whom, request::stream_form form,
-                                     const responder& to) {
+                                    const responder& to) {
   auto memory = std::make_shared<stream_memory>(to.memory(), what->method->resumed_by.has_value());
   auto started = promised<response_stream_writer::stream>([&](auto told) {
     node_.calls.on_behalf_of(what->principal)
@@ -138,9 +140,10 @@ kj::Promise<void> admin_api::follow(const question_ptr& what, node_id whom, requ
         .on(whom)
         .then(std::move(told));
   });
-  return started.then([this, what, form, to,
-                       memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
-    return response_stream_writer::answer(to, std::move(items), std::move(memory), *what->method, form, timer_, closing_)
+  return started.then([this, what, form, to, memory = std::move(memory)](
+                          std::shared_ptr<response_stream_writer::stream> items) mutable {
+    return response_stream_writer::answer(to, std::move(items), std::move(memory), *what->method, form,
+                                          timer_, closing_)
         .attach(what);
   });
 }

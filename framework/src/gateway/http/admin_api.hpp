@@ -20,10 +20,10 @@
 #include <kj/compat/http.h>
 #include <kj/timer.h>
 
-#include "gateway/shutdown_signal.hpp"
-#include "gateway/node_interface.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
+#include "gateway/node_interface.hpp"
+#include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
 

@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "gateway/http/header_scanner.hpp"
+
+#include <utility>
 
 namespace troupe::gateway {
 

@@ -1,7 +1,8 @@
+#include "gateway/http/health_endpoints.hpp"
+
 #include <algorithm>
 #include <string>
 
-#include "gateway/http/health_endpoints.hpp"
 #include "gateway/promise_adapter.hpp"
 
 namespace troupe::gateway {

@@ -16,17 +16,18 @@
 #include <kj/common.h>
 #include <kj/timer.h>
 
-#include "gateway/shutdown_signal.hpp"
-#include "gateway/schema_cache.hpp"
-#include "gateway/node_interface.hpp"
 #include "gateway/http/responder.hpp"
+#include "gateway/node_interface.hpp"
+#include "gateway/schema_cache.hpp"
+#include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
 
 class health_endpoints {
  public:
   /// All arguments must outlive it.
-  health_endpoints(const node_interface& node, schema_cache& known, kj::Timer& timer, const shutdown_signal& closing)
+  health_endpoints(const node_interface& node, schema_cache& known, kj::Timer& timer,
+                   const shutdown_signal& closing)
       : node_(node), known_(known), timer_(timer), closing_(closing) {}
 
   /// Nothing where `path` is none of these.

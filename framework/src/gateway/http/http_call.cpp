@@ -1,3 +1,5 @@
+#include "gateway/http/http_call.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -7,15 +9,15 @@
 
 #include <capnp/message.h>
 
+#include <troupe/reflection/json.hpp>
+#include <troupe/rpc/idempotency.hpp>
+
 #include "base/did_you_mean.hpp"
 #include "base/json_writer.hpp"
 #include "gateway/cancellable_call.hpp"
-#include "gateway/http/http_call.hpp"
 #include "gateway/http/request_stream_reader.hpp"
 #include "gateway/http/response_stream_writer.hpp"
 #include "gateway/response_charge.hpp"
-#include <troupe/reflection/json.hpp>
-#include <troupe/rpc/idempotency.hpp>
 
 namespace troupe::gateway {
 
@@ -229,7 +231,7 @@ kj::Promise<void> http_call::upload() {
                 std::shared_ptr<request_stream_reader::stream> begun) -> kj::Promise<void> {
         if (!*begun) return to_.say(refusal(begun->error()));
         auto reader = kj::heap<request_stream_reader>(body_, std::move(begun), *method_, asked_.body, in_.how,
-                                            in_.timer, *memory_);
+                                                      in_.timer, *memory_);
         auto answered = reader->run().then([this, response_memory](reply said) {
           response_memory->resize(0);
           return to_.say(std::move(said));
@@ -254,10 +256,11 @@ kj::Promise<void> http_call::stream(capnp::DynamicStruct::Reader params) {
                                     return items;
                                   });
   return started
-      .then([this, memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
-        return response_stream_writer::answer(to_, std::move(items), std::move(memory), *method_, asked_.form, in_.timer,
-                                   in_.closing);
-      })
+      .then(
+          [this, memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
+            return response_stream_writer::answer(to_, std::move(items), std::move(memory), *method_,
+                                                  asked_.form, in_.timer, in_.closing);
+          })
       .attach(in_.unanswered.charge_stream(client_.address, bytes));
 }
 

@@ -11,18 +11,19 @@
 #include <kj/async.h>
 #include <kj/timer.h>
 
+#include <troupe/gateway/interface/options.hpp>
+#include <troupe/reflection/dynamic_client.hpp>
+#include <troupe/reflection/interface_view.hpp>
+
 #include "gateway/authenticator.hpp"
 #include "gateway/buffered_call.hpp"
 #include "gateway/client_connection.hpp"
-#include "gateway/shutdown_signal.hpp"
-#include "gateway/schema_cache.hpp"
-#include <troupe/gateway/interface/options.hpp>
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
 #include "gateway/inflight_tracker.hpp"
-#include <troupe/reflection/dynamic_client.hpp>
-#include <troupe/reflection/interface_view.hpp>
+#include "gateway/schema_cache.hpp"
+#include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
 

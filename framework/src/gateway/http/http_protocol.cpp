@@ -1,3 +1,5 @@
+#include "gateway/http/http_protocol.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <limits>
@@ -6,7 +8,6 @@
 #include <utility>
 
 #include "gateway/buffered_stream.hpp"
-#include "gateway/http/http_protocol.hpp"
 
 namespace troupe::gateway {
 

@@ -1,13 +1,15 @@
+#include "gateway/http/http_service.hpp"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include <troupe/detail/wire/kj_errors.hpp>
+
 #include "base/escape.hpp"
 #include "base/url.hpp"
-#include "gateway/http/http_service.hpp"
-#include "gateway/http/openapi.hpp"
 #include "gateway/dashboard/dashboard_assets.hpp"
-#include <troupe/detail/wire/kj_errors.hpp>
+#include "gateway/http/openapi.hpp"
 
 namespace troupe::gateway {
 

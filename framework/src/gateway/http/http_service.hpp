@@ -1,5 +1,5 @@
-// What is answered at one port: calls (request.hpp), the page (dashboard_assets.hpp) with what it shows (admin_api.hpp),
-// and monitors (health_endpoints.hpp); or these alone.
+// What is answered at one port: calls (request.hpp), the page (dashboard_assets.hpp) with what it shows
+// (admin_api.hpp), and monitors (health_endpoints.hpp); or these alone.
 #pragma once
 
 #include <optional>
@@ -7,12 +7,12 @@
 #include <kj/async.h>
 #include <kj/compat/http.h>
 
-#include "gateway/http/http_call.hpp"
 #include "gateway/http/admin_api.hpp"
 #include "gateway/http/health_endpoints.hpp"
-#include "gateway/interface/route_set.hpp"
+#include "gateway/http/http_call.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
+#include "gateway/interface/route_set.hpp"
 
 namespace troupe::gateway {
 

@@ -1,3 +1,5 @@
+#include "gateway/http/openapi.hpp"
+
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -5,7 +7,6 @@
 
 #include <capnp/schema.h>
 
-#include "gateway/http/openapi.hpp"
 #include <troupe/rpc/idempotency.hpp>
 
 namespace troupe::gateway {

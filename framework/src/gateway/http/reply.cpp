@@ -1,11 +1,13 @@
+#include "gateway/http/reply.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <string>
 #include <vector>
 
-#include "base/json_writer.hpp"
-#include "gateway/http/reply.hpp"
 #include <troupe/reflection/json.hpp>
+
+#include "base/json_writer.hpp"
 
 namespace troupe::gateway {
 

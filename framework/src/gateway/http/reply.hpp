@@ -11,8 +11,8 @@
 #include <capnp/schema.h>
 
 #include <troupe/base/result.hpp>
-#include <troupe/router/call_error.hpp>
 #include <troupe/client.hpp>
+#include <troupe/router/call_error.hpp>
 
 namespace troupe::gateway {
 

@@ -1,3 +1,5 @@
+#include "gateway/http/request.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -7,8 +9,8 @@
 #include <kj/encoding.h>
 
 #include <troupe/base/endpoint.hpp>
+
 #include "base/url.hpp"
-#include "gateway/http/request.hpp"
 
 namespace troupe::gateway {
 

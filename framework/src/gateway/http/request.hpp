@@ -23,8 +23,9 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
-#include "gateway/http/reply.hpp"
 #include <troupe/rpc/trace_context.hpp>
+
+#include "gateway/http/reply.hpp"
 
 namespace troupe::gateway {
 

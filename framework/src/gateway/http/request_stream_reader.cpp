@@ -1,13 +1,15 @@
+#include "gateway/http/request_stream_reader.hpp"
+
 #include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include "gateway/client_connection.hpp"
-#include "gateway/http/request_stream_reader.hpp"
-#include "gateway/promise_adapter.hpp"
-#include <troupe/reflection/json.hpp>
 #include <troupe/detail/streaming/flow_control.hpp>
+#include <troupe/reflection/json.hpp>
+
+#include "gateway/client_connection.hpp"
+#include "gateway/promise_adapter.hpp"
 
 namespace troupe::gateway {
 

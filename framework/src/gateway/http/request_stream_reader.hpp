@@ -18,13 +18,14 @@
 #include <kj/async.h>
 #include <kj/timer.h>
 
-#include "gateway/memory_budget.hpp"
 #include <troupe/gateway/interface/options.hpp>
-#include "gateway/http/reply.hpp"
-#include "gateway/http/request.hpp"
-#include "gateway/turn_limit.hpp"
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/upload.hpp>
+
+#include "gateway/http/reply.hpp"
+#include "gateway/http/request.hpp"
+#include "gateway/memory_budget.hpp"
+#include "gateway/turn_limit.hpp"
 
 namespace troupe::gateway {
 
@@ -33,8 +34,9 @@ class request_stream_reader {
   using stream = upload<capnp::AnyPointer, capnp::AnyPointer>;
 
   /// What is referred to lives as long as this. REQUIRES: `to` has begun.
-  request_stream_reader(kj::AsyncInputStream& from, std::shared_ptr<stream> to, const reflection::method_view& what,
-              request::body_form form, const options& how, kj::Timer& timer, reservation& memory)
+  request_stream_reader(kj::AsyncInputStream& from, std::shared_ptr<stream> to,
+                        const reflection::method_view& what, request::body_form form, const options& how,
+                        kj::Timer& timer, reservation& memory)
       : from_(from),
         to_(std::move(to)),
         what_(what),

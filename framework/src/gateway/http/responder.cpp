@@ -1,9 +1,10 @@
+#include "gateway/http/responder.hpp"
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "gateway/client_connection.hpp"
-#include "gateway/http/responder.hpp"
 
 namespace troupe::gateway {
 

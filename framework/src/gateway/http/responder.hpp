@@ -7,9 +7,9 @@
 #include <kj/async.h>
 #include <kj/compat/http.h>
 
-#include "gateway/memory_budget.hpp"
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
+#include "gateway/memory_budget.hpp"
 
 namespace troupe::gateway {
 

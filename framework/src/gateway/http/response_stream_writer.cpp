@@ -1,15 +1,17 @@
+#include "gateway/http/response_stream_writer.hpp"
+
 #include <utility>
 
 #include <capnp/dynamic.h>
 #include <kj/exception.h>
 
-#include "gateway/client_connection.hpp"
-#include "gateway/http/response_stream_writer.hpp"
-#include "gateway/promise_adapter.hpp"
-#include "gateway/http/reply.hpp"
-#include "os/free_memory.hpp"
-#include <troupe/reflection/json.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
+#include <troupe/reflection/json.hpp>
+
+#include "gateway/client_connection.hpp"
+#include "gateway/http/reply.hpp"
+#include "gateway/promise_adapter.hpp"
+#include "os/free_memory.hpp"
 
 namespace troupe::gateway {
 
@@ -55,13 +57,15 @@ result<std::string> response_stream_writer::item_text(capnp::AnyPointer::Reader 
 }
 
 kj::Promise<void> response_stream_writer::answer(const responder& to, std::shared_ptr<stream> from,
-                                      std::shared_ptr<stream_memory> memory,
-                                      const reflection::method_view& what, request::stream_form form,
-                                      kj::Timer& timer, shutdown_signal& closing) {
+                                                 std::shared_ptr<stream_memory> memory,
+                                                 const reflection::method_view& what,
+                                                 request::stream_form form, kj::Timer& timer,
+                                                 shutdown_signal& closing) {
   if (!*from) return to.say(refusal(from->error()));
   const bool events = form == request::stream_form::events;
-  auto writer = kj::heap<response_stream_writer>(to.open(events ? "text/event-stream" : "application/x-ndjson"),
-                                      std::move(from), what, form, timer, closing, std::move(memory));
+  auto writer =
+      kj::heap<response_stream_writer>(to.open(events ? "text/event-stream" : "application/x-ndjson"),
+                                       std::move(from), what, form, timer, closing, std::move(memory));
   auto written = kj::evalNow([&] {
                    return writer->run();
                  }).catch_([&self = *writer](kj::Exception&& failure) -> kj::Promise<void> {
@@ -135,7 +139,7 @@ kj::Promise<void> response_stream_writer::write_next() {
 }
 
 kj::Promise<void> response_stream_writer::write_encoded(std::size_t bytes,
-                                             kj::FunctionParam<result<std::string>()> encode) {
+                                                        kj::FunctionParam<result<std::string>()> encode) {
   const auto drop = [&] { return fail(refusal(buffers_full(bytes, "the stream was cancelled"))); };
   // The first check avoids encoding an item that cannot fit.
   if (!memory_->try_resize_output(head_bytes_ + bytes)) return drop();

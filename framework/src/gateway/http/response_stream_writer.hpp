@@ -20,13 +20,14 @@
 #include <kj/function.h>
 #include <kj/timer.h>
 
-#include "gateway/shutdown_signal.hpp"
-#include "gateway/http/request.hpp"
-#include "gateway/http/responder.hpp"
-#include "gateway/stream_memory.hpp"
-#include "gateway/turn_limit.hpp"
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/stream_response.hpp>
+
+#include "gateway/http/request.hpp"
+#include "gateway/http/responder.hpp"
+#include "gateway/shutdown_signal.hpp"
+#include "gateway/stream_memory.hpp"
+#include "gateway/turn_limit.hpp"
 
 namespace troupe::gateway {
 
@@ -42,8 +43,8 @@ class response_stream_writer {
 
   /// `what` lives as long as this. REQUIRES: `from` has begun.
   response_stream_writer(kj::Own<kj::AsyncOutputStream> to, std::shared_ptr<stream> from,
-              const reflection::method_view& what, request::stream_form form, kj::Timer& timer,
-              shutdown_signal& closing, std::shared_ptr<stream_memory> memory)
+                         const reflection::method_view& what, request::stream_form form, kj::Timer& timer,
+                         shutdown_signal& closing, std::shared_ptr<stream_memory> memory)
       : to_(kj::mv(to)),
         from_(std::move(from)),
         what_(what),

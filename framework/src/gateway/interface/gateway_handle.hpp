@@ -6,6 +6,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/time.hpp>
+
 #include "gateway/interface/route_set.hpp"
 #include "net/socket.hpp"
 
@@ -37,6 +38,7 @@ class gateway_handle {
 
 /// Starts serving `ports`. This function is null unless the program links troupe::gateway.
 /// Throws std::runtime_error if a file is invalid, or if no thread or file descriptor is available.
-[[gnu::weak]] std::unique_ptr<gateway_handle> start_gateway(managed_node& node, std::vector<listening_port> ports);
+[[gnu::weak]] std::unique_ptr<gateway_handle> start_gateway(managed_node& node,
+                                                            std::vector<listening_port> ports);
 
 }  // namespace troupe::gateway

@@ -1,3 +1,5 @@
+#include "membership/codec/gossip_codec.hpp"
+
 #include <algorithm>
 #include <cstring>
 #include <functional>
@@ -11,9 +13,9 @@
 #include <kj/array.h>
 
 #include <troupe/base/hash.hpp>
-#include <troupe/gossip.capnp.h>
 #include <troupe/detail/wire/kj_errors.hpp>
-#include "membership/codec/gossip_codec.hpp"
+#include <troupe/gossip.capnp.h>
+
 #include "wire/text.hpp"
 
 namespace troupe::membership {
@@ -397,8 +399,7 @@ result<packet> decode_packet(std::span<const std::byte> bytes, std::uint64_t clu
 }
 
 result<sync_message> decode_sync(std::span<const std::byte> bytes, std::uint64_t cluster) {
-  return decode<sync_message, idl::Sync>(bytes, sync_message_bytes_max, cluster,
-                                                     "a sync message");
+  return decode<sync_message, idl::Sync>(bytes, sync_message_bytes_max, cluster, "a sync message");
 }
 
 }  // namespace troupe::membership

@@ -12,6 +12,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/membership/swim/message.hpp>
+
 #include "membership/swim/sync.hpp"
 
 namespace troupe::membership {

@@ -1,8 +1,8 @@
+#include "membership/swim/dissemination.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
-
-#include "membership/swim/dissemination.hpp"
 
 namespace troupe::membership {
 

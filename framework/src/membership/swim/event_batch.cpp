@@ -1,8 +1,8 @@
+#include "membership/swim/event_batch.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
-
-#include "membership/swim/event_batch.hpp"
 
 namespace troupe::membership {
 

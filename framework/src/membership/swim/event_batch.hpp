@@ -9,11 +9,12 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/member.hpp>
-#include "membership/swim/open_suspicions.hpp"
 #include <troupe/membership/swim/options.hpp>
+
+#include "base/deadline_set.hpp"
+#include "membership/swim/open_suspicions.hpp"
 
 namespace troupe::membership {
 

@@ -1,7 +1,7 @@
+#include "membership/swim/event_history.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "membership/swim/event_history.hpp"
 
 namespace troupe::membership {
 

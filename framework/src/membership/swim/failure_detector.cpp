@@ -1,7 +1,8 @@
+#include "membership/swim/failure_detector.hpp"
+
 #include <utility>
 
 #include "membership/swim/swim_context.hpp"
-#include "membership/swim/failure_detector.hpp"
 
 namespace troupe::membership {
 
@@ -20,7 +21,8 @@ bool failure_detector::suspects_many(const swim_context& at) const {
   return partition_check::is_called_for(open_.size(), at.table.live());
 }
 
-known_node& failure_detector::enter(known_node& subject, state next, const accusation& by, const swim_context& at) {
+known_node& failure_detector::enter(known_node& subject, state next, const accusation& by,
+                                    const swim_context& at) {
   const auto node = subject.self.node;
   const auto before = subject.state;
   auto& moved = at.table.set_state(subject, next, by, at.random, at.now);
@@ -59,7 +61,8 @@ known_node& failure_detector::accuse(known_node& subject, const swim_context& at
   return doubted;
 }
 
-void failure_detector::confirm(known_node& known, const accusation& by, const update_source& how, const swim_context& at) {
+void failure_detector::confirm(known_node& known, const accusation& by, const update_source& how,
+                               const swim_context& at) {
   const auto who = known.self.node;
   TROUPE_INVARIANT(open_.find(who) != nullptr);
   if (!by.accuser) return;
@@ -79,7 +82,8 @@ void failure_detector::confirm(known_node& known, const accusation& by, const up
 /// themselves, and it is more than options::accusations_max lets one say. An isolated node has the call alone
 /// to go by. Any other knows of those who are gone from others, too; whom nobody suspects it may reach
 /// through helpers.
-void failure_detector::take_for_gone(const std::vector<identity>& silent, bool knows_nothing_else, const swim_context& at) {
+void failure_detector::take_for_gone(const std::vector<identity>& silent, bool knows_nothing_else,
+                                     const swim_context& at) {
   for (const auto who : silent) {
     auto* const known = at.table.find(who.node);
     if (known == nullptr || known->self != who || !is_live(known->state)) continue;
@@ -137,7 +141,8 @@ void failure_detector::bury(known_node& subject, const swim_context& at) {
 }
 
 /// What becomes of a suspect whose time is up. `asked`: how many were asked about in this turn.
-failure_detector::ruling failure_detector::rule(node_id who, std::size_t& asked, const isolation& cut_off, const swim_context& at) {
+failure_detector::ruling failure_detector::rule(node_id who, std::size_t& asked, const isolation& cut_off,
+                                                const swim_context& at) {
   const auto* contact = at.table.find_contact(who);
   // Whoever answered a call a moment ago lives, whatever the packets say; its refutation is on the way.
   if (contact != nullptr && contact->heard > at.now - at.settings.probe_period) return ruling::wait;

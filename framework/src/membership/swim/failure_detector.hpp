@@ -11,11 +11,12 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
-#include "membership/swim/suspicion_rate_limiter.hpp"
+#include <troupe/membership/swim/options.hpp>
+
 #include "membership/swim/isolation.hpp"
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/open_suspicions.hpp"
-#include <troupe/membership/swim/options.hpp>
+#include "membership/swim/suspicion_rate_limiter.hpp"
 #include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
@@ -24,7 +25,8 @@ struct swim_context;
 
 class failure_detector {
  public:
-  explicit failure_detector(const options& settings) : limit_(settings.accusations_max, settings.probe_period) {}
+  explicit failure_detector(const options& settings)
+      : limit_(settings.accusations_max, settings.probe_period) {}
 
   /// Exactly the members in state suspect.
   const open_suspicions& open() const { return open_; }

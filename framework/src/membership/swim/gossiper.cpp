@@ -1,8 +1,9 @@
+#include "membership/swim/gossiper.hpp"
+
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
-#include "membership/swim/gossiper.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

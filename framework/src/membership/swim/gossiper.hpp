@@ -7,10 +7,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/time.hpp>
-#include "membership/swim/dissemination.hpp"
 #include <troupe/membership/swim/options.hpp>
+
+#include "base/deadline_set.hpp"
+#include "membership/swim/dissemination.hpp"
 
 namespace troupe::membership {
 

@@ -1,7 +1,8 @@
+#include "membership/swim/graceful_leave.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "membership/swim/graceful_leave.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
@@ -34,8 +35,8 @@ void graceful_leave::tell_others(const swim_context& at) const {
   const auto& all = at.table.everybody();
   std::vector<node_id> others;
   for (const auto& one : all)
-    if (one.state == state::left && one.since + leave_limit > at.now &&
-        one.self.node != at.table.self_id() && others.size() < told_in_passing)
+    if (one.state == state::left && one.since + leave_limit > at.now && one.self.node != at.table.self_id() &&
+        others.size() < told_in_passing)
       others.push_back(one.self.node);
   const auto is_news_to = [&](const known_node& one) { return times_asked(one.self.node) == 0; };
   for (const auto who : all.pick(told_in_passing, at.random, is_news_to)) others.push_back(who);

@@ -6,10 +6,11 @@
 #include <map>
 #include <vector>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
+
+#include "base/deadline_set.hpp"
 
 namespace troupe::membership {
 

@@ -1,7 +1,8 @@
+#include "membership/swim/indirect_probes.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "membership/swim/indirect_probes.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

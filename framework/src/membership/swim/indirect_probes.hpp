@@ -8,11 +8,12 @@
 #include <cstdint>
 #include <map>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
+
+#include "base/deadline_set.hpp"
 
 namespace troupe::membership {
 

@@ -1,13 +1,16 @@
+#include "membership/swim/isolation.hpp"
+
 #include <string>
 #include <utility>
 
-#include "membership/swim/isolation.hpp"
-#include "membership/swim/swim_context.hpp"
 #include "membership/swim/suspicion.hpp"
+#include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
 
-std::size_t pings_at_once(const swim_context& at) { return at.settings.gossip_bytes_max / packet_overhead_bytes; }
+std::size_t pings_at_once(const swim_context& at) {
+  return at.settings.gossip_bytes_max / packet_overhead_bytes;
+}
 
 bool isolation::note_contact(const swim_context& at) {
   const auto before = std::exchange(last_contact_, at.now);
@@ -31,7 +34,8 @@ void isolation::begin_roll_call(const swim_context& at) {
 bool isolation::count_first_answers(const swim_context& at) const {
   if (!holds() || !partition_check_.judges_few()) return false;
   const auto there = partition_check_.answered_first();
-  const auto wanted = static_cast<std::size_t>(at.settings.isolation_percent) * partition_check_.asked_first();
+  const auto wanted =
+      static_cast<std::size_t>(at.settings.isolation_percent) * partition_check_.asked_first();
   if (100 * there.size() < wanted) return false;
   for (const auto who : there) at.reached.note(who, answer::direct, at.now);
   return true;

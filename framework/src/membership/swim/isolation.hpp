@@ -2,17 +2,17 @@
 //
 // A node that hardly anybody answers has lost its network, or most of the cluster is gone; from where it
 // stands the two look the same. The first is far more likely, and in it a verdict about the others is wrong
-// and floods the router. So a node that reaches fewer than a share of its last distinct targets (probe_history.hpp)
-// is isolated: it stops accusing, and its open suspicions wait.
+// and floods the router. So a node that reaches fewer than a share of its last distinct targets
+// (probe_history.hpp) is isolated: it stops accusing, and its open suspicions wait.
 //
 // It must not wait for ever, for the second happens too: survivors of a large crash, or the smaller side of a
-// split. As soon as it hears anybody it calls the roll (partition_check.hpp), which tells the two apart unless
-// packets get lost. Where it does not: after the time that its longest suspicion takes it accuses again,
-// marked by its bad health, which harms nobody who is well; and it buries whom another one, too, has accused
-// since. So two survivors bury the others, and one alone never does, before what options::dead_kept_for says.
-// A lone survivor loses nothing by that: it serves, the router gives up on silent links by itself, and the
-// first joiners end the isolation, since they answer. Below probe_history::targets_min others nothing can be told,
-// and nobody is isolated.
+// split. As soon as it hears anybody it calls the roll (partition_check.hpp), which tells the two apart
+// unless packets get lost. Where it does not: after the time that its longest suspicion takes it accuses
+// again, marked by its bad health, which harms nobody who is well; and it buries whom another one, too, has
+// accused since. So two survivors bury the others, and one alone never does, before what
+// options::dead_kept_for says. A lone survivor loses nothing by that: it serves, the router gives up on
+// silent links by itself, and the first joiners end the isolation, since they answer. Below
+// probe_history::targets_min others nothing can be told, and nobody is isolated.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +20,7 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+
 #include "membership/swim/partition_check.hpp"
 
 namespace troupe::membership {

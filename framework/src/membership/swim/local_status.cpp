@@ -1,6 +1,7 @@
+#include "membership/swim/local_status.hpp"
+
 #include <algorithm>
 
-#include "membership/swim/local_status.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

@@ -5,9 +5,10 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+
+#include "base/deadline_set.hpp"
 
 namespace troupe::membership {
 

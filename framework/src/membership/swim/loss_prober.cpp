@@ -1,7 +1,8 @@
+#include "membership/swim/loss_prober.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "membership/swim/loss_prober.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

@@ -1,4 +1,5 @@
-// The closer look at peers that packets were lost to: two pings a probe period each, for a while (packet_loss.hpp).
+// The closer look at peers that packets were lost to: two pings a probe period each, for a while
+// (packet_loss.hpp).
 #pragma once
 
 #include <cstddef>
@@ -8,8 +9,9 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
-#include "membership/swim/packet_loss.hpp"
 #include <troupe/membership/swim/message.hpp>
+
+#include "membership/swim/packet_loss.hpp"
 
 namespace troupe::membership {
 

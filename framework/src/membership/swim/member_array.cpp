@@ -1,7 +1,8 @@
+#include "membership/swim/member_array.hpp"
+
 #include <utility>
 
 #include <troupe/base/hash.hpp>
-#include "membership/swim/member_array.hpp"
 
 namespace troupe::membership {
 

@@ -20,6 +20,7 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
+
 #include "membership/swim/precedence.hpp"
 
 namespace troupe::membership {

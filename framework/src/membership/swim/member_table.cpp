@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "membership/swim/member_table.hpp"
+
+#include <utility>
 
 namespace troupe::membership {
 

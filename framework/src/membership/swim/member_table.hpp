@@ -1,7 +1,7 @@
 // Everybody that this node knows, and what it holds of them: the roster, and beside it what only few have.
 //
-// The roster is dense and small (member_array.hpp). Who accuses somebody, how far somebody is, who reports loss,
-// and what is remembered of the forgotten stands in maps of its own, and is brought together here: for
+// The roster is dense and small (member_array.hpp). Who accuses somebody, how far somebody is, who reports
+// loss, and what is remembered of the forgotten stands in maps of its own, and is brought together here: for
 // packets as an `update`, for whoever asks as a `member`. The sums that syncs and digests compare follow
 // every change, because every change goes through here.
 #pragma once
@@ -14,13 +14,14 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
-#include "membership/swim/packet_loss.hpp"
 #include <troupe/membership/swim/member.hpp>
 #include <troupe/membership/swim/message.hpp>
+
 #include "membership/swim/member_array.hpp"
+#include "membership/swim/packet_loss.hpp"
 #include "membership/swim/round_trip.hpp"
-#include "membership/swim/view_digest.hpp"
 #include "membership/swim/tombstones.hpp"
+#include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
 

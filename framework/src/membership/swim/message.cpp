@@ -2,8 +2,9 @@
 #include <functional>
 #include <utility>
 
-#include "base/name_validation.hpp"
 #include <troupe/membership/swim/message.hpp>
+
+#include "base/name_validation.hpp"
 
 namespace troupe::membership {
 
@@ -17,7 +18,9 @@ constexpr std::size_t service_fixed = 4 * word_bytes;       // 2 of data, 2 poin
 constexpr std::size_t list_tag = word_bytes;
 
 /// A text ends with a zero byte and is padded to whole words.
-constexpr std::size_t text_bytes(std::size_t length) { return (length + 1 + word_bytes - 1) / word_bytes * word_bytes; }
+constexpr std::size_t text_bytes(std::size_t length) {
+  return (length + 1 + word_bytes - 1) / word_bytes * word_bytes;
+}
 
 }  // namespace
 
@@ -70,7 +73,8 @@ std::size_t size_bound(const registration& document) {
 
 std::size_t size_bound(const update& what) {
   return update_fixed + text_bytes(what.who ? what.who->name.size() : 0) +
-         (what.who ? what.who->lossy.size() * word_bytes : 0) + (what.document ? size_bound(*what.document) : 0);
+         (what.who ? what.who->lossy.size() * word_bytes : 0) +
+         (what.document ? size_bound(*what.document) : 0);
 }
 
 std::size_t size_bound(const packet& what) {

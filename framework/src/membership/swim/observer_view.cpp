@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "membership/swim/observer_view.hpp"
+
+#include <utility>
 
 namespace troupe::membership {
 
@@ -44,9 +44,9 @@ membership::sync_session observer_view::begin(endpoint with, membership::sync_me
 }
 
 result<std::optional<membership::sync_message>> observer_view::receive(membership::sync_session& session,
-                                                                     const membership::sync_message& what,
-                                                                     time_point now,
-                                                                     std::vector<member>& changed) {
+                                                                       const membership::sync_message& what,
+                                                                       time_point now,
+                                                                       std::vector<member>& changed) {
   if (auto fine = session.admit(what); !fine) return fine.error();
   if (what.kind == membership::sync_kind::busy) {
     session.refuse();

@@ -1,8 +1,8 @@
 // What an observer knows: it takes part in nothing, asks members for what has changed, and believes them.
 //
-// Of what several members say the newer holds (membership/swim/precedence.hpp); of states at one incarnation, what was
-// said last. But whom it hears itself is no worse than suspect: in a partition each side says that the other
-// is dead, and an observer may reach both.
+// Of what several members say the newer holds (membership/swim/precedence.hpp); of states at one incarnation,
+// what was said last. But whom it hears itself is no worse than suspect: in a partition each side says that
+// the other is dead, and an observer may reach both.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/member.hpp>
+
 #include "membership/swim/sync.hpp"
 
 namespace troupe::membership {

@@ -1,8 +1,8 @@
+#include "membership/swim/open_suspicions.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
-
-#include "membership/swim/open_suspicions.hpp"
 
 namespace troupe::membership {
 

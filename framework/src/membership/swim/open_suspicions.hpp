@@ -9,6 +9,7 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+
 #include "membership/swim/suspicion.hpp"
 
 namespace troupe::membership {

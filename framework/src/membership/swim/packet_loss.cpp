@@ -1,8 +1,9 @@
+#include "membership/swim/packet_loss.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <iterator>
 
-#include "membership/swim/packet_loss.hpp"
 #include <troupe/membership/swim/message.hpp>
 
 namespace troupe::membership {

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "membership/swim/partition_check.hpp"
+
+#include <algorithm>
 
 namespace troupe::membership {
 
@@ -16,7 +16,7 @@ void partition_check::begin(const std::vector<identity>& everybody, duration pat
 }
 
 std::vector<identity> partition_check::turn(std::size_t most, std::uint64_t first_sequence, duration pace,
-                                      time_point now) {
+                                            time_point now) {
   std::vector<identity> asked;
   if (stage_ == stage::begun) {
     stage_ = stage::few_asked;

@@ -1,7 +1,8 @@
+#include "membership/swim/prober.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "membership/swim/prober.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

@@ -13,14 +13,15 @@
 #include <optional>
 #include <vector>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
+
+#include "base/deadline_set.hpp"
+#include "membership/swim/member_array.hpp"
 #include "membership/swim/open_suspicions.hpp"
 #include "membership/swim/probe_history.hpp"
-#include "membership/swim/member_array.hpp"
 
 namespace troupe::membership {
 

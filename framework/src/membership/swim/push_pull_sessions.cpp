@@ -1,10 +1,11 @@
+#include "membership/swim/push_pull_sessions.hpp"
+
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "membership/swim/state_merger.hpp"
 #include "membership/swim/swim_context.hpp"
-#include "membership/swim/push_pull_sessions.hpp"
 
 namespace troupe::membership {
 
@@ -49,7 +50,7 @@ push_pull_sessions::push_pull_sessions(const options& settings, time_point now)
 // --- Sessions --------------------------------------------------------------------------------------
 
 sync_session push_pull_sessions::begin(const member_table& table, const options& settings, endpoint with,
-                              sync_message& opening) {
+                                       sync_message& opening) {
   sync_session session(sync_session::side::initiator, table.own(), with, settings.members_max);
   // Who was alone has nothing to tell about the others that they do not know; else a joiner of a large
   // cluster would gossip all of it.
@@ -107,7 +108,8 @@ push_pull_sessions::answer push_pull_sessions::send_elsewhere(sync_session& sess
   return std::optional(std::move(busy));
 }
 
-push_pull_sessions::answer push_pull_sessions::prove_presence(sync_session& session, const sync_message& ping, const swim_context& at) {
+push_pull_sessions::answer push_pull_sessions::prove_presence(sync_session& session, const sync_message& ping,
+                                                              const swim_context& at) {
   const auto& mine = at.table.self();
   if (ping.target != mine.self || !at.table.is_running())
     return error{code::not_found, "a stream ping for another process than node " + mine.who->name};
@@ -129,7 +131,7 @@ push_pull_sessions::answer push_pull_sessions::meet_oneself(sync_session& sessio
 // --- What the other says ---------------------------------------------------------------------------
 
 update_source push_pull_sessions::provenance_of(const sync_session& session, const sync_message& message,
-                                    const swim_context& at) {
+                                                const swim_context& at) {
   auto teller = session.with();
   if (const auto* known = at.table.find(message.from.node); !teller && known && known->self == message.from)
     teller = known->who->address;
@@ -151,17 +153,20 @@ std::optional<update> push_pull_sessions::contradiction_of(const update& fact, c
   return note;
 }
 
-void push_pull_sessions::contradict(sync_session& session, std::vector<update> notes, const swim_context& at) {
+void push_pull_sessions::contradict(sync_session& session, std::vector<update> notes,
+                                    const swim_context& at) {
   at.random.sample(notes, warnings_max - session.warnings);
   session.warnings += notes.size();
   for (auto& note : notes) at.warn(std::move(note), cargo::news);
 }
 
-sync_outcome push_pull_sessions::reply(sync_session& session, const sync_message& message, const swim_context& at) {
+sync_outcome push_pull_sessions::reply(sync_session& session, const sync_message& message,
+                                       const swim_context& at) {
   return session.answer(message, knowledge(at.table));
 }
 
-void push_pull_sessions::conclude(sync_session& session, const sync_outcome& outcome, const swim_context& at) {
+void push_pull_sessions::conclude(sync_session& session, const sync_outcome& outcome,
+                                  const swim_context& at) {
   std::vector<update> notes;
   for (const auto who : outcome.contradicted)
     notes.push_back(at.table.describe(*at.table.find(who), carry::version_only));

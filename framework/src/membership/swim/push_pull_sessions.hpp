@@ -11,10 +11,11 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include "membership/swim/member_table.hpp"
 #include <troupe/membership/swim/options.hpp>
-#include "membership/swim/update_source.hpp"
+
+#include "membership/swim/member_table.hpp"
 #include "membership/swim/sync.hpp"
+#include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
 
@@ -43,7 +44,8 @@ class push_pull_sessions {
   static answer meet_oneself(sync_session& session, const swim_context& at);
 
   /// How what `message` says reached this node.
-  static update_source provenance_of(const sync_session& session, const sync_message& message, const swim_context& at);
+  static update_source provenance_of(const sync_session& session, const sync_message& message,
+                                     const swim_context& at);
   /// The other side holds somebody alive whom this one holds dead, or forgotten, at the same incarnation.
   /// Only it itself can set that right: the note that it is to be told.
   static std::optional<update> contradiction_of(const update& fact, const swim_context& at);

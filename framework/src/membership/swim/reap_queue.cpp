@@ -1,6 +1,7 @@
+#include "membership/swim/reap_queue.hpp"
+
 #include <algorithm>
 
-#include "membership/swim/reap_queue.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

@@ -8,10 +8,11 @@
 #include <deque>
 #include <utility>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
+
+#include "base/deadline_set.hpp"
 #include "membership/swim/member_array.hpp"
 
 namespace troupe::membership {

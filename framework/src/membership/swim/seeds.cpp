@@ -1,9 +1,10 @@
+#include "membership/swim/seeds.hpp"
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "membership/swim/jitter.hpp"
-#include "membership/swim/seeds.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

@@ -1,7 +1,8 @@
+#include "membership/swim/state_merger.hpp"
+
 #include <string>
 #include <utility>
 
-#include "membership/swim/state_merger.hpp"
 #include "membership/swim/precedence.hpp"
 #include "membership/swim/swim_context.hpp"
 
@@ -26,7 +27,8 @@ bool is_plausible(const update& fact, const options& settings) {
           (is_sensible(*fact.document) && size_bound(*fact.document) <= settings.registration_bytes_max));
 }
 
-lesson state_merger::learn(const update& fact, const update_source& how, failure_detector& judged, const swim_context& at) {
+lesson state_merger::learn(const update& fact, const update_source& how, failure_detector& judged,
+                           const swim_context& at) {
   if (!is_plausible(fact, at.settings)) {
     ++at.counted.ignored_updates;
     return {};
@@ -128,8 +130,8 @@ bool state_merger::has_room_for(const update& fact, const swim_context& at) {
 }
 
 /// Of somebody unknown only the tombstone is kept, so that old news of it is not believed.
-lesson state_merger::learn_tombstone(const sync_digest& stone, const update_source& how, failure_detector& judged,
-                                const swim_context& at) {
+lesson state_merger::learn_tombstone(const sync_digest& stone, const update_source& how,
+                                     failure_detector& judged, const swim_context& at) {
   const auto* known = at.table.find(stone.subject.node);
   if (!known) {
     at.table.buried().bury(stone.subject.node, claim_of(stone));
@@ -152,19 +154,20 @@ lesson state_merger::learn_tombstone(const sync_digest& stone, const update_sour
 /// A death without a suspicion before it is first a suspicion: its owner gets the chance to refute. Two
 /// halves that meet again would else bury each other. A stream tells old news, so it never kills; nor does
 /// one who is not well itself, nor the same packet once more.
-bool state_merger::is_rather_a_suspicion(const known_node& known, const update& fact, const update_source& how,
-                                    const swim_context& at) const {
+bool state_merger::is_rather_a_suspicion(const known_node& known, const update& fact,
+                                         const update_source& how, const swim_context& at) const {
   if (fact.state != state::dead || fact.subject.epoch != known.self.epoch) return false;
   if (known.state == state::alive) return true;
   if (known.state != state::suspect) return false;
   const auto* held = at.table.find_accusation(known.self.node);
   const bool said_so = held != nullptr && held->death_teller == how.teller.node;
   const accusation by{fact.accuser, fact.accuser_health};
-  return how.by == channel::stream || failure_detector::trust_of(by, at.settings) == trust::doubtful || said_so;
+  return how.by == channel::stream || failure_detector::trust_of(by, at.settings) == trust::doubtful ||
+         said_so;
 }
 
 lesson state_merger::suspect_the_dead(known_node& known, const update& fact, const update_source& how,
-                                 failure_detector& judged, const swim_context& at) {
+                                      failure_detector& judged, const swim_context& at) {
   const bool first_word = known.state == state::alive;
   update doubt = fact;
   doubt.state = state::suspect;
@@ -202,8 +205,8 @@ struct state_merger::transition {
   }
 };
 
-lesson state_merger::replace(known_node& held, const update& fact, const update_source& how, failure_detector& judged,
-                        const swim_context& at) {
+lesson state_merger::replace(known_node& held, const update& fact, const update_source& how,
+                             failure_detector& judged, const swim_context& at) {
   const auto node = held.self.node;
   const bool new_life = fact.subject.epoch != held.self.epoch;
   const bool was_live = is_live(held.state);
@@ -252,7 +255,8 @@ void state_merger::overwrite(known_node& held, const update& fact, const swim_co
     at.take_losses(fact.subject.node, before->lossy, fact.who->lossy);
 }
 
-void state_merger::report(const known_node& known, const update& fact, const transition& from, const swim_context& at) {
+void state_merger::report(const known_node& known, const update& fact, const transition& from,
+                          const swim_context& at) {
   if (from.new_life && is_live(fact.state)) at.happened(event_kind::joined, known);
   if (from.is_newly_suspect(fact)) at.happened(event_kind::suspected, known);
   if (fact.state == state::dead) at.happened(event_kind::died, known);
@@ -264,7 +268,8 @@ void state_merger::report(const known_node& known, const update& fact, const tra
 
 // --- Documents -------------------------------------------------------------------------------------
 
-void state_merger::learn_document(known_node& known, const update& fact, const update_source& how, const swim_context& at) {
+void state_merger::learn_document(known_node& known, const update& fact, const update_source& how,
+                                  const swim_context& at) {
   if (fact.subject != known.self || !is_live(known.state) || !is_live(fact.state)) return;
   if (adopt_document(known, fact, at)) {
     at.happened(event_kind::changed, known);

@@ -1,17 +1,18 @@
 // What others say, and what becomes of it here.
 //
-// Which of two claims holds is precedence.hpp's. Here are the consequences: what is put into the table, what is
-// told on, what the owner of this node hears, and what the other parts have to do with it (a `lesson`).
+// Which of two claims holds is precedence.hpp's. Here are the consequences: what is put into the table, what
+// is told on, what the owner of this node hears, and what the other parts have to do with it (a `lesson`).
 #pragma once
 
 #include <cstdint>
 
 #include <troupe/base/ids.hpp>
-#include "membership/swim/member_table.hpp"
 #include <troupe/membership/swim/message.hpp>
 #include <troupe/membership/swim/options.hpp>
-#include "membership/swim/update_source.hpp"
+
 #include "membership/swim/failure_detector.hpp"
+#include "membership/swim/member_table.hpp"
+#include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
 
@@ -40,9 +41,11 @@ struct lesson {
 
 class state_merger {
  public:
-  lesson learn(const update& fact, const update_source& how, failure_detector& judged, const swim_context& at);
+  lesson learn(const update& fact, const update_source& how, failure_detector& judged,
+               const swim_context& at);
   /// That somebody is dead or has left, and no more than that.
-  lesson learn_tombstone(const sync_digest& stone, const update_source& how, failure_detector& judged, const swim_context& at);
+  lesson learn_tombstone(const sync_digest& stone, const update_source& how, failure_detector& judged,
+                         const swim_context& at);
 
  private:
   struct transition;
@@ -53,13 +56,15 @@ class state_merger {
   bool has_room_for(const update& fact, const swim_context& at);
   bool is_rather_a_suspicion(const known_node& known, const update& fact, const update_source& how,
                              const swim_context& at) const;
-  lesson suspect_the_dead(known_node& known, const update& fact, const update_source& how, failure_detector& judged,
-                          const swim_context& at);
+  lesson suspect_the_dead(known_node& known, const update& fact, const update_source& how,
+                          failure_detector& judged, const swim_context& at);
   lesson replace(known_node& held, const update& fact, const update_source& how, failure_detector& judged,
                  const swim_context& at);
   static void overwrite(known_node& held, const update& fact, const swim_context& at);
-  static void report(const known_node& known, const update& fact, const transition& from, const swim_context& at);
-  static void learn_document(known_node& known, const update& fact, const update_source& how, const swim_context& at);
+  static void report(const known_node& known, const update& fact, const transition& from,
+                     const swim_context& at);
+  static void learn_document(known_node& known, const update& fact, const update_source& how,
+                             const swim_context& at);
   static bool adopt_document(known_node& known, const update& fact, const swim_context& at);
 
   bool told_full_ = false;  // the note about members_max is written once

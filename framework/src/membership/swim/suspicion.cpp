@@ -1,7 +1,7 @@
+#include "membership/swim/suspicion.hpp"
+
 #include <algorithm>
 #include <cmath>
-
-#include "membership/swim/suspicion.hpp"
 
 namespace troupe::membership {
 

@@ -1,10 +1,11 @@
 // What the owner does, and what time does.
+#include "membership/swim/swim.hpp"
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/name_validation.hpp"
-#include "membership/swim/swim.hpp"
 #include "membership/swim/jitter.hpp"
 
 namespace troupe::membership {

@@ -14,9 +14,9 @@
 //   what the owner hears  event_batch
 //   the end               farewell
 //
-// A part is handed a `step` (swim_context.hpp) with each call: all that it sees of the others. What it finds out it
-// returns; what follows from it for another part is decided here. swim.cpp has what the owner does and what
-// time does, swim_receive.cpp what comes in.
+// A part is handed a `step` (swim_context.hpp) with each call: all that it sees of the others. What it finds
+// out it returns; what follows from it for another part is decided here. swim.cpp has what the owner does and
+// what time does, swim_receive.cpp what comes in.
 //
 // Sources: Das, Gupta, Motivala, "SWIM" (DSN 2002); Dadgar, Phillips, Currey, "Lifeguard" (DSN 2018).
 #pragma once
@@ -30,29 +30,30 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
-#include "membership/swim/actions.hpp"
-#include "membership/swim/reap_queue.hpp"
-#include "membership/swim/event_batch.hpp"
-#include "membership/swim/graceful_leave.hpp"
-#include "membership/swim/gossiper.hpp"
-#include "membership/swim/isolation.hpp"
-#include "membership/swim/state_merger.hpp"
-#include "membership/swim/local_health.hpp"
-#include "membership/swim/loss_prober.hpp"
 #include <troupe/membership/swim/member.hpp>
-#include "membership/swim/member_table.hpp"
 #include <troupe/membership/swim/message.hpp>
 #include <troupe/membership/swim/options.hpp>
-#include "membership/swim/prober.hpp"
-#include "membership/swim/probe_history.hpp"
+
+#include "membership/swim/actions.hpp"
+#include "membership/swim/event_batch.hpp"
+#include "membership/swim/failure_detector.hpp"
+#include "membership/swim/gossiper.hpp"
+#include "membership/swim/graceful_leave.hpp"
 #include "membership/swim/indirect_probes.hpp"
-#include "membership/swim/seeds.hpp"
+#include "membership/swim/isolation.hpp"
+#include "membership/swim/local_health.hpp"
 #include "membership/swim/local_status.hpp"
+#include "membership/swim/loss_prober.hpp"
+#include "membership/swim/member_table.hpp"
+#include "membership/swim/probe_history.hpp"
+#include "membership/swim/prober.hpp"
+#include "membership/swim/push_pull_sessions.hpp"
+#include "membership/swim/reap_queue.hpp"
+#include "membership/swim/seeds.hpp"
+#include "membership/swim/state_merger.hpp"
 #include "membership/swim/swim_context.hpp"
 #include "membership/swim/sync.hpp"
-#include "membership/swim/push_pull_sessions.hpp"
 #include "membership/swim/sync_schedule.hpp"
-#include "membership/swim/failure_detector.hpp"
 
 namespace troupe::membership {
 

@@ -1,6 +1,6 @@
-#include <utility>
-
 #include "membership/swim/swim_context.hpp"
+
+#include <utility>
 
 namespace troupe::membership {
 
@@ -70,7 +70,7 @@ void swim_context::happened(event_kind kind, const known_node& subject) const {
 }
 
 void swim_context::take_losses(node_id observer, const std::vector<node_id>& before,
-                       const std::vector<node_id>& after) const {
+                               const std::vector<node_id>& after) const {
   for (const auto who : table.report_losses(observer, before, after, settings.degraded_observers))
     happened(event_kind::changed, *table.find(who));
 }

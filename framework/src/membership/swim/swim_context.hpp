@@ -2,11 +2,11 @@
 // between a part and everything else.
 //
 // A core has about a dozen parts of one subject each: prober, relays, verdicts, isolation, loss_prober,
-// local_status, learner, farewell, push_pull_sessions, seeds. Each owns what nobody else needs, and its deadlines. What
-// all of them speak of is here: the table of members, what this node knows of itself, news, events, and the
-// packets that go out. A part does not know its neighbours, but for the few that it is handed by name; what
-// it finds out it returns, and swim.cpp is where one part's answer becomes the next one's question. So each
-// can be tested with a step and nothing else (tests/membership/swim/step_fixture.hpp).
+// local_status, learner, farewell, push_pull_sessions, seeds. Each owns what nobody else needs, and its
+// deadlines. What all of them speak of is here: the table of members, what this node knows of itself, news,
+// events, and the packets that go out. A part does not know its neighbours, but for the few that it is handed
+// by name; what it finds out it returns, and swim.cpp is where one part's answer becomes the next one's
+// question. So each can be tested with a step and nothing else (tests/membership/swim/step_fixture.hpp).
 #pragma once
 
 #include <cstddef>
@@ -16,14 +16,15 @@
 
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/membership/swim/options.hpp>
+
 #include "membership/swim/actions.hpp"
-#include "membership/swim/reap_queue.hpp"
 #include "membership/swim/event_batch.hpp"
 #include "membership/swim/gossiper.hpp"
 #include "membership/swim/local_health.hpp"
 #include "membership/swim/member_table.hpp"
-#include <troupe/membership/swim/options.hpp>
 #include "membership/swim/probe_history.hpp"
+#include "membership/swim/reap_queue.hpp"
 #include "membership/swim/sync_schedule.hpp"
 
 namespace troupe::membership {

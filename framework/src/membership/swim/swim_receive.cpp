@@ -94,7 +94,8 @@ bool swim::misjudges_this_node(const packet& incoming) const {
   });
 }
 
-void swim::receive_ping(const packet& incoming, const endpoint& reply_to, bool misjudged, const swim_context& at) {
+void swim::receive_ping(const packet& incoming, const endpoint& reply_to, bool misjudged,
+                        const swim_context& at) {
   packet ack = at.start(packet_kind::ack);
   ack.sequence = incoming.sequence;
   ack.target = table_.own();

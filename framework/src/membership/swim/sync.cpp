@@ -1,9 +1,9 @@
+#include "membership/swim/sync.hpp"
+
 #include <algorithm>
 #include <string>
 #include <unordered_set>
 #include <utility>
-
-#include "membership/swim/sync.hpp"
 
 namespace troupe::membership {
 

@@ -45,9 +45,10 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/membership/swim/message.hpp>
+
 #include "membership/swim/precedence.hpp"
-#include "membership/swim/view_digest.hpp"
 #include "membership/swim/sync_message.hpp"
+#include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
 

@@ -1,4 +1,5 @@
-// What is said in a sync, as plain values. sync.hpp has the protocol, membership/codec/gossip_codec.hpp turns them into bytes.
+// What is said in a sync, as plain values. sync.hpp has the protocol, membership/codec/gossip_codec.hpp turns
+// them into bytes.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +9,7 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/membership/swim/message.hpp>
+
 #include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {

@@ -1,9 +1,10 @@
+#include "membership/swim/sync_schedule.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "membership/swim/jitter.hpp"
 #include "membership/swim/swim_context.hpp"
-#include "membership/swim/sync_schedule.hpp"
 
 namespace troupe::membership {
 

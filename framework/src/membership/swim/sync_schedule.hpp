@@ -4,9 +4,10 @@
 
 #include <cstdint>
 
-#include "base/deadline_set.hpp"
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/time.hpp>
+
+#include "base/deadline_set.hpp"
 
 namespace troupe::membership {
 

@@ -1,5 +1,6 @@
-#include <troupe/base/hash.hpp>
 #include "membership/swim/view_digest.hpp"
+
+#include <troupe/base/hash.hpp>
 
 namespace troupe::membership {
 

@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include <troupe/base/ids.hpp>
+
 #include "membership/swim/precedence.hpp"
 
 namespace troupe::membership {

@@ -1,12 +1,14 @@
+#include "router/core/attempt.hpp"
+
 #include <array>
 
-#include "router/core/attempt.hpp"
 #include "router/core/call_sampler.hpp"
 
 namespace troupe::router {
 
 std::optional<balancing::picked_replica> pick_replica(const call_state& call, balancing::request::again tried,
-                                            service_state& service, random_source& random, time_point now) {
+                                                      service_state& service, random_source& random,
+                                                      time_point now) {
   std::array<balancing::replica_index, call_state::attempts_recorded_max> before{};
   std::size_t count = 0;
   for (std::size_t i = 0; i < call.states.size(); ++i) {
@@ -53,7 +55,8 @@ void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outco
 
 void note_overload(const call_state& call, std::size_t attempt, const answer& said, service_state& service,
                    time_point now) {
-  const bool overloaded = said.fate == retry::attempt_outcome::refused && said.code == code::resource_exhausted;
+  const bool overloaded =
+      said.fate == retry::attempt_outcome::refused && said.code == code::resource_exhausted;
   if (overloaded && !call.is_pinned() && service.repeating.throttle)
     service.throttle_for(call.spec).refused(call.spec.traits.criticality_or_normal(),
                                             call.records[attempt].started, now);

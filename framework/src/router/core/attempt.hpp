@@ -5,10 +5,11 @@
 #include <cstddef>
 #include <optional>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/call.hpp>
+
+#include "balancing/replica_set.hpp"
 #include "router/core/call_state.hpp"
 #include "router/core/service_state.hpp"
 
@@ -17,7 +18,8 @@ namespace troupe::router {
 /// The replica that the call's next attempt should go to, by the service's policy. Nothing where none can be
 /// reached, or, with again::no, where all of these have been tried by this call.
 std::optional<balancing::picked_replica> pick_replica(const call_state& call, balancing::request::again tried,
-                                            service_state& service, random_source& random, time_point now);
+                                                      service_state& service, random_source& random,
+                                                      time_point now);
 
 /// The attempt at what was picked is under way from now on; its index in the call.
 std::size_t begin_attempt(call_state& call, const balancing::picked_replica& picked, service_state& service,

@@ -1,8 +1,9 @@
+#include "router/core/attempt_format.hpp"
+
 #include <algorithm>
 #include <string_view>
 
 #include "router/retry/retry_policy.hpp"
-#include "router/core/attempt_format.hpp"
 
 namespace troupe::router {
 
@@ -92,7 +93,8 @@ void note_unknown_outcome(std::string& text, std::span<const attempt_record> att
   constexpr std::string_view warning = "may or may not have been executed";
   const auto* const lost = find_fate(attempts, retry::attempt_outcome::lost);
   if (lost == nullptr || text.find(warning) != std::string::npos) return;
-  if (declared == rpc::safety::read_only && find_fate(attempts, retry::attempt_outcome::answered) != nullptr) return;
+  if (declared == rpc::safety::read_only && find_fate(attempts, retry::attempt_outcome::answered) != nullptr)
+    return;
   if (!text.empty()) text += text.ends_with('.') ? " " : ". ";
   text += "The outcome of attempt " + std::to_string(lost - attempts.data() + 1) +
           " is unknown, so the call " + std::string(warning) + ".";

@@ -1,10 +1,11 @@
+#include "router/core/call_manager.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include "router/core/attempt.hpp"
-#include "router/core/hedge_delay.hpp"
-#include "router/core/call_manager.hpp"
 #include "router/core/call_sampler.hpp"
+#include "router/core/hedge_delay.hpp"
 #include "router/core/hedging.hpp"
 #include "router/core/owner_routing.hpp"
 
@@ -15,8 +16,8 @@ namespace {
 // A new router's links come up one by one, and the first one would get all calls that were made meanwhile. So
 // only the very first call is sent at once. The next ones wait for the other links, for at most a tenth of
 // their timeout. Returns until when the call waits, or `now`.
-time_point wait_for_links_until(const call_state& call, const service_state& service, const peer_manager& peers,
-                                duration patience, time_point now) {
+time_point wait_for_links_until(const call_state& call, const service_state& service,
+                                const peer_manager& peers, duration patience, time_point now) {
   if (!peers.is_dialing() || service.first_attempt == never) return now;
   if (call.spec.affinity || call.spec.only || !call.records.empty()) return now;
   const time_point until =
@@ -30,7 +31,7 @@ time_point wait_for_links_until(const call_state& call, const service_state& ser
 }  // namespace
 
 call_manager::call_manager(const options& settings, service_table& services, peer_manager& peers,
-                     random_source& random, time_point now)
+                           random_source& random, time_point now)
     : settings_(settings),
       services_(services),
       peers_(peers),
@@ -135,7 +136,8 @@ call_manager::launched call_manager::try_fresh(call_state& call, time_point now,
   return launched::yes;
 }
 
-void call_manager::launch(call_state& call, const balancing::picked_replica& picked, time_point now, actions& out) {
+void call_manager::launch(call_state& call, const balancing::picked_replica& picked, time_point now,
+                          actions& out) {
   service_state& service = service_of(call);
   const std::size_t index = begin_attempt(call, picked, service, now);
   ++counted_.attempts;
@@ -333,8 +335,8 @@ void call_manager::expire(call_state& call, time_point now, actions& out) {
       service.throttle_for(call.spec).unanswered(call.spec.traits.criticality_or_normal(),
                                                  call.records[i].started, now);
     out.push_back(withdraw{call.attempt(i), call.records[i].node});
-    end_attempt(call, i, had_time ? balancing::outcome::failure : balancing::outcome::withdrawn, nullptr, service,
-                now);
+    end_attempt(call, i, had_time ? balancing::outcome::failure : balancing::outcome::withdrawn, nullptr,
+                service, now);
   }
   const failure_view view = view_of(call, now);
   if (call.waiting_bytes > 0) return finish_call(call, {}, all_congested(view), now, out);
@@ -347,7 +349,8 @@ void call_manager::cancel(call_id id, time_point now, actions& out) {
   if (call_state* call = slab_.find(id)) finish_call(*call, {}, cancelled(view_of(*call, now)), now, out);
 }
 
-void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out) {
+void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
+                               actions& out) {
   service_state& service = service_of(call);
   for (std::size_t i = 0; i < call.states.size() && call.outstanding > 0; ++i) {
     if (!call.states[i].under_way) continue;

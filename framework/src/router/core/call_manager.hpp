@@ -21,21 +21,22 @@
 #include <string_view>
 #include <vector>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/random.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/router/core/call.hpp>
+#include <troupe/router/core/options.hpp>
+#include <troupe/router/core/recent_calls.hpp>
+
+#include "balancing/replica_set.hpp"
 #include "router/core/call_slab.hpp"
 #include "router/core/call_state.hpp"
 #include "router/core/error_messages.hpp"
 #include "router/core/peer_manager.hpp"
-#include <troupe/router/core/options.hpp>
-#include <troupe/router/core/recent_calls.hpp>
 #include "router/core/service_table.hpp"
 #include "router/core/timer_wheel.hpp"
-#include <troupe/detail/rpc/load_report.hpp>
 
 namespace troupe::router {
 
@@ -43,7 +44,7 @@ class call_manager {
  public:
   /// `settings`, `services`, `peers` and `random` must outlive it.
   call_manager(const options& settings, service_table& services, peer_manager& peers, random_source& random,
-            time_point now);
+               time_point now);
   call_manager(const call_manager&) = delete;
   call_manager& operator=(const call_manager&) = delete;
 

@@ -1,11 +1,11 @@
 // What follows an attempt's outcome: the end of its call, or another attempt in its place.
 #include <algorithm>
 
-#include "router/retry/backoff.hpp"
-#include "router/retry/retry_policy.hpp"
 #include "router/core/attempt.hpp"
 #include "router/core/call_manager.hpp"
 #include "router/core/owner_routing.hpp"
+#include "router/retry/backoff.hpp"
+#include "router/retry/retry_policy.hpp"
 
 namespace troupe::router {
 
@@ -103,7 +103,7 @@ void call_manager::lose_attempts_on(node_id node, std::string_view why, time_poi
 }
 
 void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_view why, time_point now,
-                             actions& out) {
+                                actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr || call->records[index].node != node) return;
   call->records[index].fate = retry::attempt_outcome::lost;
@@ -189,7 +189,7 @@ void call_manager::seek_method(call_state& call, std::size_t attempt, time_point
 }
 
 void call_manager::repeat(call_state& call, const attempt_record& last, payment by, time_point now,
-                       actions& out) {
+                          actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
   if (is_service_overloaded(call, last, service_of(call), random_, now)) {
     call.advice = rpc::advice::do_not_retry;
@@ -209,7 +209,7 @@ void call_manager::repeat(call_state& call, const attempt_record& last, payment 
 }
 
 bool call_manager::pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now,
-                               actions& out) {
+                                  actions& out) {
   service_state& service = service_of(call);
   const bool suspected = call.lost() >= lost_suspected;
   if (call.reached() >= service.repeating.attempts_max || call.lost() > lost_suspected) {

@@ -1,7 +1,8 @@
+#include "router/core/call_sampler.hpp"
+
 #include <cmath>
 
 #include <troupe/balancing/score.hpp>
-#include "router/core/call_sampler.hpp"
 
 namespace troupe::router {
 

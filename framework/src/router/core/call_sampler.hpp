@@ -7,9 +7,10 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/router/core/recent_calls.hpp>
+
 #include "router/core/call_state.hpp"
 #include "router/core/node_table.hpp"
-#include <troupe/router/core/recent_calls.hpp>
 #include "router/core/service_state.hpp"
 
 namespace troupe::router {

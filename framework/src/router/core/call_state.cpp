@@ -11,8 +11,8 @@ std::uint32_t call_state::reached() const {
 std::uint32_t call_state::lost() const {
   std::uint32_t sum = 0;
   for (std::size_t i = 0; i < records.size(); ++i)
-    sum +=
-        !states[i].under_way && records[i].fate == retry::attempt_outcome::lost && records[i].code == code::unavailable;
+    sum += !states[i].under_way && records[i].fate == retry::attempt_outcome::lost &&
+           records[i].code == code::unavailable;
   return sum;
 }
 

@@ -9,12 +9,13 @@
 #include <optional>
 #include <vector>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/balancing/score.hpp>
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/base/method_set.hpp>
-#include <troupe/router/retry/options.hpp>
 #include <troupe/router/core/call.hpp>
+#include <troupe/router/retry/options.hpp>
+
+#include "balancing/replica_set.hpp"
 
 namespace troupe::router {
 
@@ -77,8 +78,8 @@ struct call_state {
   /// Whether the attempt is one of those that retry::options::attempts_max bounds: it reached a replica, or
   /// may have.
   bool counts(std::size_t index) const {
-    return records[index].fate != retry::attempt_outcome::never_sent && records[index].fate != retry::attempt_outcome::bounced &&
-           !states[index].excused;
+    return records[index].fate != retry::attempt_outcome::never_sent &&
+           records[index].fate != retry::attempt_outcome::bounced && !states[index].excused;
   }
   /// Attempts that count.
   std::uint32_t reached() const;

@@ -10,8 +10,9 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/call.hpp>
-#include "router/core/node_table.hpp"
 #include <troupe/router/core/options.hpp>
+
+#include "router/core/node_table.hpp"
 #include "router/core/service_table.hpp"
 
 namespace troupe::router {

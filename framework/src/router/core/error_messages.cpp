@@ -1,6 +1,6 @@
-#include <string>
-
 #include "router/core/error_messages.hpp"
+
+#include <string>
 
 namespace troupe::router {
 

@@ -6,6 +6,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+
 #include "router/core/call_state.hpp"
 #include "router/core/node_table.hpp"
 #include "router/core/service_table.hpp"

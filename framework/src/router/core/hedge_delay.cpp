@@ -1,9 +1,10 @@
+#include "router/core/hedge_delay.hpp"
+
 #include <algorithm>
 
-#include "router/retry/retry_policy.hpp"
 #include "router/core/attempt.hpp"
-#include "router/core/hedge_delay.hpp"
 #include "router/core/timer_wheel.hpp"
+#include "router/retry/retry_policy.hpp"
 
 namespace troupe::router {
 

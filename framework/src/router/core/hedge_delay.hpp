@@ -3,8 +3,9 @@
 #pragma once
 
 #include <troupe/base/time.hpp>
-#include "router/core/call_state.hpp"
 #include <troupe/router/core/options.hpp>
+
+#include "router/core/call_state.hpp"
 #include "router/core/service_state.hpp"
 
 namespace troupe::router {

@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "router/core/hedge_gate.hpp"
+
+#include <algorithm>
 
 namespace troupe::router {
 

@@ -11,8 +11,9 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
-#include "router/retry/budget.hpp"
 #include <troupe/detail/rpc/load_report.hpp>
+
+#include "router/retry/budget.hpp"
 
 namespace troupe::router {
 

@@ -1,11 +1,12 @@
+#include "router/core/hedging.hpp"
+
 #include <algorithm>
 #include <cstddef>
 
-#include "router/retry/retry_policy.hpp"
 #include "router/core/attempt.hpp"
 #include "router/core/hedge_delay.hpp"
-#include "router/core/hedging.hpp"
 #include "router/core/timer_wheel.hpp"
+#include "router/retry/retry_policy.hpp"
 
 namespace troupe::router {
 

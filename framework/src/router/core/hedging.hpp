@@ -6,11 +6,12 @@
 
 #include <optional>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/options.hpp>
+
+#include "balancing/replica_set.hpp"
 #include "router/core/call_state.hpp"
 #include "router/core/node_table.hpp"
 #include "router/core/service_state.hpp"

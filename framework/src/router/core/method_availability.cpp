@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "router/core/method_availability.hpp"
+
+#include <algorithm>
 
 namespace troupe::router {
 

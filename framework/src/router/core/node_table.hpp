@@ -9,11 +9,12 @@
 #include <unordered_map>
 #include <vector>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/base/ids.hpp>
-#include <troupe/detail/base/method_set.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/base/method_set.hpp>
 #include <troupe/router/core/call.hpp>
+
+#include "balancing/replica_set.hpp"
 
 namespace troupe::router {
 

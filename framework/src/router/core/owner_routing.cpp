@@ -1,7 +1,8 @@
+#include "router/core/owner_routing.hpp"
+
 #include <algorithm>
 
 #include "router/core/attempt.hpp"
-#include "router/core/owner_routing.hpp"
 #include "router/core/peer_manager.hpp"
 #include "router/core/service_state.hpp"
 
@@ -11,7 +12,7 @@ namespace {
 
 /// One that has not been asked; but rather one again than one that may not answer.
 std::optional<balancing::picked_replica> pick_informant(const call_state& call, service_state& service,
-                                              random_source& random, time_point now) {
+                                                        random_source& random, time_point now) {
   const auto fresh = pick_replica(call, balancing::request::again::no, service, random, now);
   if (fresh && !service.replicas.is(fresh->replica, balancing::health_flag::draining) &&
       !service.replicas.is(fresh->replica, balancing::health_flag::silent))

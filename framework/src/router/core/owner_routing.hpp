@@ -6,11 +6,12 @@
 #include <optional>
 #include <vector>
 
-#include "balancing/replica_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/call.hpp>
+
+#include "balancing/replica_set.hpp"
 #include "router/core/call_state.hpp"
 #include "virtual_actors/sharding/shards.hpp"
 

@@ -1,13 +1,14 @@
+#include "router/core/peer_manager.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "router/core/peer_manager.hpp"
 #include "router/core/replica_health.hpp"
 
 namespace troupe::router {
 
 peer_manager::peer_manager(const options& settings, node_id self, std::string zone, service_table& services,
-                     random_source& random)
+                           random_source& random)
     : self_(self),
       zone_(std::move(zone)),
       services_(services),
@@ -97,8 +98,8 @@ void peer_manager::remove_unoffered(node_state& node, const node_view& view, tim
   });
 }
 
-void peer_manager::add_replica(node_state& node, service_ref ref, balancing::replica_facts facts, time_point now,
-                            actions& out) {
+void peer_manager::add_replica(node_state& node, service_ref ref, balancing::replica_facts facts,
+                               time_point now, actions& out) {
   service_state& service = services_[ref];
   node_state::replica added{ref, service.replicas.add(std::move(facts))};
   ++service.offered_by;

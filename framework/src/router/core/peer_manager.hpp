@@ -12,9 +12,10 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/call.hpp>
+#include <troupe/router/core/options.hpp>
+
 #include "router/core/dialler.hpp"
 #include "router/core/node_table.hpp"
-#include <troupe/router/core/options.hpp>
 #include "router/core/service_table.hpp"
 #include "router/core/subsetting.hpp"
 
@@ -24,7 +25,7 @@ class peer_manager {
  public:
   /// `zone` is this node's own. `settings`, `services` and `random` must outlive it.
   peer_manager(const options& settings, node_id self, std::string zone, service_table& services,
-            random_source& random);
+               random_source& random);
   peer_manager(const peer_manager&) = delete;
   peer_manager& operator=(const peer_manager&) = delete;
 

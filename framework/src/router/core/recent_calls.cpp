@@ -3,8 +3,9 @@
 #include <cstdio>
 
 #include <troupe/balancing/policy.hpp>
-#include "router/core/attempt_format.hpp"
 #include <troupe/router/core/recent_calls.hpp>
+
+#include "router/core/attempt_format.hpp"
 
 namespace troupe::router {
 

@@ -1,8 +1,9 @@
+#include "router/core/router_core.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include <troupe/base/hash.hpp>
-#include "router/core/router_core.hpp"
 
 namespace troupe::router {
 
@@ -64,7 +65,9 @@ void router_core::tick(time_point now, actions& out) {
   peers_.tick(now, out);
 }
 
-time_point router_core::next_deadline() const { return std::min(calls_.next_deadline(), peers_.next_deadline()); }
+time_point router_core::next_deadline() const {
+  return std::min(calls_.next_deadline(), peers_.next_deadline());
+}
 
 // --- Seeing and steering ------------------------------------------------------------------------------
 

@@ -30,15 +30,16 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/router/core/call.hpp>
-#include "router/core/call_manager.hpp"
-#include "router/core/peer_manager.hpp"
-#include "router/core/node_table.hpp"
 #include <troupe/router/core/options.hpp>
 #include <troupe/router/core/recent_calls.hpp>
 #include <troupe/router/core/service_options.hpp>
+
+#include "router/core/call_manager.hpp"
+#include "router/core/node_table.hpp"
+#include "router/core/peer_manager.hpp"
 #include "router/core/service_table.hpp"
-#include <troupe/detail/rpc/load_report.hpp>
 
 namespace troupe::router {
 
@@ -134,7 +135,8 @@ class router_core {
   /// it. Before the first call, the result assumes that all links are up and that the `declared` policy
   /// applies.
   balancing::explanation explain(service_ref service, time_point now, method_id method = {},
-                               std::optional<std::uint64_t> key = {}, std::string_view declared = {}) const {
+                                 std::optional<std::uint64_t> key = {},
+                                 std::string_view declared = {}) const {
     return services_.explain(service, method, key, advance_clock(now), declared);
   }
   using method_times = router::method_times;

@@ -9,8 +9,9 @@
 #include <vector>
 
 #include <troupe/balancing/replica.hpp>
-#include "base/method_metrics.hpp"
 #include <troupe/base/time.hpp>
+
+#include "base/method_metrics.hpp"
 #include "router/core/call_state.hpp"
 
 namespace troupe::router {

@@ -2,8 +2,9 @@
 #include <array>
 #include <charconv>
 
-#include "base/did_you_mean.hpp"
 #include <troupe/router/core/service_options.hpp>
+
+#include "base/did_you_mean.hpp"
 
 namespace troupe::router {
 
@@ -174,7 +175,7 @@ std::string to_text(const named_service_options& of) {
 }
 
 result<balancing::options> with_weights(const balancing::options& of_all,
-                                      const std::vector<weight_setting>& weights) {
+                                        const std::vector<weight_setting>& weights) {
   balancing::options changed = of_all;
   for (const auto& setting : weights) {
     const auto* known = find_term(setting.term);

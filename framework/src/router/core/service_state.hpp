@@ -11,27 +11,28 @@
 
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/balancing/policy.hpp>
-#include "balancing/replica_set.hpp"
-#include "base/method_metrics.hpp"
 #include <troupe/base/hash.hpp>
 #include <troupe/base/method_id.hpp>
+#include <troupe/router/core/call.hpp>
+#include <troupe/router/core/options.hpp>
+#include <troupe/router/core/service_options.hpp>
+
+#include "balancing/replica_set.hpp"
+#include "base/method_metrics.hpp"
+#include "router/core/hedge_gate.hpp"
+#include "router/core/method_availability.hpp"
+#include "router/core/owner_routing.hpp"
+#include "router/core/service_metrics.hpp"
 #include "router/retry/budget.hpp"
 #include "router/retry/throttle.hpp"
-#include <troupe/router/core/call.hpp>
-#include "router/core/hedge_gate.hpp"
-#include <troupe/router/core/options.hpp>
-#include "router/core/owner_routing.hpp"
-#include "router/core/method_availability.hpp"
-#include <troupe/router/core/service_options.hpp>
-#include "router/core/service_metrics.hpp"
 
 namespace troupe::router {
 
 /// Gives the methods of one service small consecutive indices, by which the router keeps their statistics.
 class method_table {
  public:
-  /// Indices are assigned in the order of first use. Methods beyond `method_metrics::methods_max` share the last
-  /// index. O(methods).
+  /// Indices are assigned in the order of first use. Methods beyond `method_metrics::methods_max` share the
+  /// last index. O(methods).
   std::uint32_t intern(method_id method) {
     auto found = std::find(methods_.begin(), methods_.end(), method);
     if (found == methods_.end()) {

@@ -1,8 +1,9 @@
+#include "router/core/service_table.hpp"
+
 #include <algorithm>
 #include <utility>
 
 #include <troupe/base/hash.hpp>
-#include "router/core/service_table.hpp"
 
 namespace troupe::router {
 
@@ -113,7 +114,8 @@ std::unique_ptr<service_state> service_table::foresee(const service_state& real,
   const auto count = real.replicas.size();
   for (balancing::replica_index i = 0; i < count; ++i) {
     made->replicas.set(made->replicas.add(real.replicas.facts(i)), health_flag::unreachable, false);
-    for (const auto each : {health_flag::draining, health_flag::silent, health_flag::suspected, health_flag::degraded})
+    for (const auto each :
+         {health_flag::draining, health_flag::silent, health_flag::suspected, health_flag::degraded})
       made->replicas.set(i, each, real.replicas.is(i, each));
   }
   for (balancing::replica_index i = 0; i < count; ++i)
@@ -122,8 +124,8 @@ std::unique_ptr<service_state> service_table::foresee(const service_state& real,
 }
 
 balancing::explanation service_table::explain(service_ref service, method_id method,
-                                            std::optional<std::uint64_t> key, time_point now,
-                                            std::string_view declared) const {
+                                              std::optional<std::uint64_t> key, time_point now,
+                                              std::string_view declared) const {
   service_state& real = *states_[service];
   const bool is_untried = real.used == service_state::use::not_yet;
   const auto foreseen = is_untried ? foresee(real, declared, now) : nullptr;
@@ -131,7 +133,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
   balancing::policy& policy = state.policy ? *state.policy : *real.policy;
   const std::uint32_t group = balancing::replica_set::group_of(real.methods.find(method));
   balancing::explanation told{state.name, std::string(policy.name()), state.replicas.explain(group, now),
-                            state.chosen};
+                              state.chosen};
   if (state.owners) {
     told.policy = rpc::owner_policy;
     told.set_by = balancing::policy_source::interface;
@@ -153,7 +155,8 @@ balancing::explanation service_table::explain(service_ref service, method_id met
                              : state.replicas.chances(policy, wanted, random, now);
   for (balancing::replica_index i = 0; i < chances.size(); ++i)
     for (balancing::candidate& each : told.candidates) {
-      if (state.replicas.is(i, balancing::health_flag::absent) || each.node != state.replicas.node_of(i)) continue;
+      if (state.replicas.is(i, balancing::health_flag::absent) || each.node != state.replicas.node_of(i))
+        continue;
       each.next = chances[i];
       each.weight = state.replicas.facts(i).weight;
       if (method.interface_id != 0 && real.availability.passes_over(i, method_set::key_of(method)))

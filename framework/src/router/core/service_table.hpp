@@ -18,6 +18,7 @@
 #include <troupe/router/core/call.hpp>
 #include <troupe/router/core/options.hpp>
 #include <troupe/router/core/service_options.hpp>
+
 #include "router/core/service_state.hpp"
 
 namespace troupe::router {
@@ -73,7 +74,7 @@ class service_table {
 
   /// See router_core::explain.
   balancing::explanation explain(service_ref service, method_id method, std::optional<std::uint64_t> key,
-                               time_point now, std::string_view declared = {}) const;
+                                 time_point now, std::string_view declared = {}) const;
   /// Of those that were measured.
   std::vector<method_times> times_of(service_ref service) const;
   /// Of every service that was called.

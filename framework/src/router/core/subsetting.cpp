@@ -1,7 +1,9 @@
+#include "router/core/subsetting.hpp"
+
 #include <algorithm>
 
 #include <troupe/base/hash.hpp>
-#include "router/core/subsetting.hpp"
+
 #include "router/core/replica_health.hpp"
 
 namespace troupe::router {

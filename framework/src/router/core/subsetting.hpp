@@ -9,12 +9,13 @@
 
 #include <cstdint>
 
-#include "balancing/aperture.hpp"
-#include "base/deadline_set.hpp"
 #include <troupe/base/ids.hpp>
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/router/core/call.hpp>
+
+#include "balancing/aperture.hpp"
+#include "base/deadline_set.hpp"
 #include "router/core/dialler.hpp"
 #include "router/core/node_table.hpp"
 #include "router/core/service_table.hpp"
@@ -24,8 +25,7 @@ namespace troupe::router {
 class subsetting {
  public:
   /// `self` is this node. All the others must outlive it.
-  subsetting(node_id self, node_table& nodes, service_table& services, dialler& links,
-                  random_source& random)
+  subsetting(node_id self, node_table& nodes, service_table& services, dialler& links, random_source& random)
       : self_(self), nodes_(nodes), services_(services), dialler_(links), random_(random) {}
 
   /// The service is called from now on: links to its window are wanted.

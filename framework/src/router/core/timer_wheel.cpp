@@ -1,7 +1,7 @@
+#include "router/core/timer_wheel.hpp"
+
 #include <algorithm>
 #include <bit>
-
-#include "router/core/timer_wheel.hpp"
 
 namespace troupe::router {
 

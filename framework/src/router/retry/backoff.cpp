@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "router/retry/backoff.hpp"
+
+#include <algorithm>
 
 namespace troupe::retry {
 

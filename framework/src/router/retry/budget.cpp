@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "router/retry/budget.hpp"
+
+#include <algorithm>
 
 namespace troupe::retry {
 

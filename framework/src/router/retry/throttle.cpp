@@ -1,7 +1,7 @@
+#include "router/retry/throttle.hpp"
+
 #include <algorithm>
 #include <cmath>
-
-#include "router/retry/throttle.hpp"
 
 namespace troupe::retry {
 

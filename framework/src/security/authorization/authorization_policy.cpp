@@ -1,10 +1,12 @@
+#include "security/authorization/authorization_policy.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "security/authorization/authorization_policy.hpp"
+#include <troupe/base/principal.hpp>
+
 #include "base/glob.hpp"
 #include "base/name_validation.hpp"
-#include <troupe/base/principal.hpp>
 
 namespace troupe::security {
 

@@ -1,6 +1,7 @@
+#include "security/authorization/authorizer.hpp"
+
 #include <utility>
 
-#include "security/authorization/authorizer.hpp"
 #include <troupe/base/principal.hpp>
 
 namespace troupe::security {

@@ -11,9 +11,10 @@
 #include <string_view>
 #include <vector>
 
-#include "security/authorization/authorization_policy.hpp"
 #include <troupe/base/result.hpp>
 #include <troupe/rpc/criticality.hpp>
+
+#include "security/authorization/authorization_policy.hpp"
 
 namespace troupe::security {
 

@@ -1,3 +1,5 @@
+#include "telemetry/exporters/metrics.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <limits>
@@ -10,7 +12,6 @@
 #include <prometheus/text_serializer.h>
 
 #include "runtime/clock.hpp"
-#include "telemetry/exporters/metrics.hpp"
 
 namespace troupe {
 
@@ -108,7 +109,8 @@ families of_calls(const std::vector<router::service_account>& from) {
       add(waiting, {which, there}, replica.in_flight);
       for (std::size_t i = 0; i < replica.attempts.size(); ++i)
         if (replica.attempts[i] > 0)
-          add(attempts, {which, there, {"fate", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
+          add(attempts,
+              {which, there, {"fate", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
               replica.attempts[i]);
     }
     add(under_way, {which}, service.calls);

@@ -1,12 +1,14 @@
+#include "telemetry/exporters/otlp.hpp"
+
 #include <array>
 #include <charconv>
 #include <cmath>
 #include <string_view>
 
 #include <troupe/base/ids.hpp>
+
 #include "base/json_writer.hpp"
 #include "base/url.hpp"
-#include "telemetry/exporters/otlp.hpp"
 
 namespace troupe::telemetry {
 

@@ -1,13 +1,15 @@
+#include "telemetry/exporters/span_collector.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
-#include "runtime/clock.hpp"
 #include <troupe/admin.troupe.hpp>
 #include <troupe/base/endpoint.hpp>
-#include "telemetry/exporters/span_collector.hpp"
-#include "router/core/attempt_format.hpp"
 #include <troupe/rpc/trace_context.hpp>
+
+#include "router/core/attempt_format.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe {
 
@@ -105,8 +107,8 @@ void add_request(std::vector<span>& to, const server::served_request& from,
 }
 
 telemetry::span_batch write(const managed_node& of, telemetry::span_position since,
-                          const std::vector<router::recent_call>& calls,
-                          const std::vector<server::served_request>& requests) {
+                            const std::vector<router::recent_call>& calls,
+                            const std::vector<server::served_request>& requests) {
   telemetry::span_batch made{.end = since, .more = std::max(calls.size(), requests.size()) == batch_max};
   const calendar at;
   const auto own = admin::AdminService::descriptor().service;
@@ -124,7 +126,8 @@ telemetry::span_batch write(const managed_node& of, telemetry::span_position sin
 
 }  // namespace
 
-void ask_spans(managed_node& of, telemetry::span_position since, std::function<void(telemetry::span_writer)> told) {
+void ask_spans(managed_node& of, telemetry::span_position since,
+               std::function<void(telemetry::span_writer)> told) {
   of.router().recall([since](const router::recent_calls& all) { return all.since(since.calls, batch_max); },
                      [&of, since, told = std::move(told)](std::vector<router::recent_call> calls) {
                        of.server().recall(since.requests, batch_max,

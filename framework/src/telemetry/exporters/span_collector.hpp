@@ -7,13 +7,14 @@
 
 #include <functional>
 
-#include "telemetry/exporters/span.hpp"
 #include "admin/managed_node.hpp"
+#include "telemetry/exporters/span.hpp"
 
 namespace troupe {
 
 /// `told` gets what makes them, which must run before `of` ends.
-void ask_spans(managed_node& of, telemetry::span_position since, std::function<void(telemetry::span_writer)> told);
+void ask_spans(managed_node& of, telemetry::span_position since,
+               std::function<void(telemetry::span_writer)> told);
 
 /// "cart" for node "cart-1": what tools that draw traces take for one service.
 std::string group_of(const std::string& node);

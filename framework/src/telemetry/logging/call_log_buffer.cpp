@@ -1,6 +1,7 @@
+#include "telemetry/logging/call_log_buffer.hpp"
+
 #include <algorithm>
 
-#include "telemetry/logging/call_log_buffer.hpp"
 #include "rpc/log_context.hpp"
 
 namespace troupe {

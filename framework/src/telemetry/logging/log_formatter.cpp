@@ -1,3 +1,5 @@
+#include "telemetry/logging/log_formatter.hpp"
+
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -8,9 +10,9 @@
 #include <spdlog/pattern_formatter.h>
 
 #include <troupe/base/ids.hpp>
+
 #include "base/escape.hpp"
 #include "base/json_writer.hpp"
-#include "telemetry/logging/log_formatter.hpp"
 #include "rpc/log_context.hpp"
 
 namespace troupe {

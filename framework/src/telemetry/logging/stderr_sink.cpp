@@ -1,3 +1,5 @@
+#include "telemetry/logging/stderr_sink.hpp"
+
 #include <algorithm>
 #include <csignal>
 #include <string>
@@ -6,9 +8,8 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "telemetry/logging/log_formatter.hpp"
-#include "telemetry/logging/stderr_sink.hpp"
 #include "os/thread.hpp"
+#include "telemetry/logging/log_formatter.hpp"
 
 namespace troupe {
 

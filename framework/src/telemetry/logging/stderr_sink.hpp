@@ -19,6 +19,7 @@
 #include <spdlog/sinks/stdout_color_sinks.h>
 
 #include <troupe/config/options.hpp>
+
 #include "os/process_mark.hpp"
 
 namespace troupe {

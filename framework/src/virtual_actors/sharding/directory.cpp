@@ -1,7 +1,7 @@
+#include "virtual_actors/sharding/directory.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "virtual_actors/sharding/directory.hpp"
 
 namespace troupe::sharding {
 

@@ -8,6 +8,7 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+
 #include "virtual_actors/sharding/shards.hpp"
 
 namespace troupe::sharding {

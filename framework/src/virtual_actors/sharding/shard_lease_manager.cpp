@@ -1,7 +1,7 @@
+#include "virtual_actors/sharding/shard_lease_manager.hpp"
+
 #include <algorithm>
 #include <utility>
-
-#include "virtual_actors/sharding/shard_lease_manager.hpp"
 
 namespace troupe::sharding {
 
@@ -22,7 +22,8 @@ duration reopens_for(unsigned reopened, bool is_leaving) {
 
 }  // namespace
 
-shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t life, const options& settings, std::uint32_t shards)
+shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t life, const options& settings,
+                                         std::uint32_t shards)
     : self_(self), life_(life), settings_(settings), placed_(shards), seats_(shards) {
   known_.shards.resize(shards);
 }

@@ -21,10 +21,11 @@
 #include <string>
 #include <vector>
 
-#include "virtual_actors/sharding/directory.hpp"
-#include "virtual_actors/sharding/split_brain_resolver.hpp"
 #include <troupe/virtual_actors/sharding/options.hpp>
+
+#include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
+#include "virtual_actors/sharding/split_brain_resolver.hpp"
 
 namespace troupe::sharding {
 
@@ -41,7 +42,8 @@ enum class phase : std::uint8_t { open, closing, emptying, released };
 class shard_lease_manager {
  public:
   /// `life` as replica::life.
-  shard_lease_manager(node_id self, std::uint64_t life, const options& settings, std::uint32_t shards = shard_count);
+  shard_lease_manager(node_id self, std::uint64_t life, const options& settings,
+                      std::uint32_t shards = shard_count);
 
   // --- What it learns ------------------------------------------------------------------------------
 

@@ -1,7 +1,8 @@
+#include "virtual_actors/sharding/shards.hpp"
+
 #include <cmath>
 
 #include <troupe/base/hash.hpp>
-#include "virtual_actors/sharding/shards.hpp"
 
 namespace troupe::sharding {
 

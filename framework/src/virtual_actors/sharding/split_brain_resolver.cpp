@@ -1,6 +1,6 @@
-#include <algorithm>
-
 #include "virtual_actors/sharding/split_brain_resolver.hpp"
+
+#include <algorithm>
 
 namespace troupe::sharding {
 

@@ -10,6 +10,7 @@
 #include <set>
 
 #include <troupe/base/time.hpp>
+
 #include "virtual_actors/sharding/membership_snapshot.hpp"
 
 namespace troupe::sharding {

@@ -1,3 +1,5 @@
+#include "virtual_actors/storage/database.hpp"
+
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -10,7 +12,6 @@
 
 #include "os/process_mark.hpp"
 #include "os/thread.hpp"
-#include "virtual_actors/storage/database.hpp"
 
 namespace troupe::storage {
 

@@ -1,10 +1,10 @@
+#include "virtual_actors/storage/memory.hpp"
+
 #include <map>
 #include <mutex>
 #include <set>
 #include <tuple>
 #include <utility>
-
-#include "virtual_actors/storage/memory.hpp"
 
 namespace troupe::storage {
 

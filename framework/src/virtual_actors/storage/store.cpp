@@ -1,15 +1,17 @@
+#include <troupe/virtual_actors/storage/store.hpp>
+
+#include "virtual_actors/storage/backends.hpp"
 #include "virtual_actors/storage/database.hpp"
 #include "virtual_actors/storage/memory.hpp"
-#include "virtual_actors/storage/backends.hpp"
-#include <troupe/virtual_actors/storage/store.hpp>
 
 namespace troupe::storage {
 
 namespace {
 
 error not_linked(const std::string& database, const std::string& component) {
-  return {code::unimplemented, "this program was built without " + database + " support; link it with troupe::" + component +
-                                   " (pkg-config: troupe-" + component + ")"};
+  return {code::unimplemented, "this program was built without " + database +
+                                   " support; link it with troupe::" + component + " (pkg-config: troupe-" +
+                                   component + ")"};
 }
 
 }  // namespace

@@ -9,15 +9,16 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr double feedback_weight = .9;        // weight of the new sample in every EWMA of the feedback (absim: alpha)
-constexpr double c3_beta = .2;           // beta: a rate is multiplied by this
-constexpr double c3_gamma = 4e-6;       // gamma (absim: C): requests per window and ms^3
+constexpr double feedback_weight =
+    .9;                              // weight of the new sample in every EWMA of the feedback (absim: alpha)
+constexpr double c3_beta = .2;       // beta: a rate is multiplied by this
+constexpr double c3_gamma = 4e-6;    // gamma (absim: C): requests per window and ms^3
 constexpr double largest_step = 10;  // smax: of one increase
 constexpr double typical_newest = .01;  // ours, for newcomers alone
 constexpr duration rate_window = 20ms;  // delta: rates are per this
 constexpr double newest_rate = .1;      // weight of the newest window in the receiving rate (absim)
-constexpr double hysteresis = 2;    // windows after an increase in which there is no decrease (section 3.2)
-constexpr double first_rate = 10;   // absim: maxTokens, which is the bucket's size too
+constexpr double hysteresis = 2;     // windows after an increase in which there is no decrease (section 3.2)
+constexpr double first_rate = 10;    // absim: maxTokens, which is the bucket's size too
 constexpr double c3_rate_min = .01;  // absim
 
 /// A token bucket whose rate follows the replica's receiving rate.
@@ -141,7 +142,8 @@ double c3_score(const c3_feedback& of, double in_flight, double clients) {
 }
 
 double c3_cubic_rate(duration since, double rate_then) {
-  const double plateau = std::cbrt(rate_then * c3_beta / c3_gamma);  // ms until the curve is back at rate_then
+  const double plateau =
+      std::cbrt(rate_then * c3_beta / c3_gamma);  // ms until the curve is back at rate_then
   const double beyond = to_millis(since) - plateau;
   return c3_gamma * beyond * beyond * beyond + rate_then;
 }

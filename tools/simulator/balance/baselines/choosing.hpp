@@ -82,7 +82,7 @@ inline two_choices two_of(std::span<const server_index> among, random_source& ra
 
 /// Up to `count` different ones at random, appended to `out`. For counts much smaller than `among`, or all.
 inline void sample_servers(std::span<const server_index> among, std::size_t count, random_source& random,
-                   std::vector<server_index>& out) {
+                           std::vector<server_index>& out) {
   if (count >= among.size()) {
     out.insert(out.end(), among.begin(), among.end());
     return;

@@ -4,8 +4,9 @@
 #include <utility>
 
 #include <troupe/balancing/policy.hpp>
-#include "balancing/replica_set.hpp"
 #include <troupe/base/hash.hpp>
+
+#include "balancing/replica_set.hpp"
 
 namespace troupe::simulator {
 
@@ -158,9 +159,9 @@ class troupe_replicas final : public policy {
   random_source random_;
   static constexpr balancing::replica_index nobody = ~balancing::replica_index{0};
   std::vector<balancing::replica_index> replicas_;  // by server; nobody: not there
-  std::vector<int> missed_;                       // by server: keep-alives in a row
-  std::vector<server_index> servers_;             // by replica
-  std::vector<std::vector<sent>> under_way_;      // by replica
+  std::vector<int> missed_;                         // by server: keep-alives in a row
+  std::vector<server_index> servers_;               // by replica
+  std::vector<std::vector<sent>> under_way_;        // by replica
   std::vector<balancing::replica_index> among_;
   std::size_t present_ = 0;
   std::uint32_t bounce_at_ = 0;

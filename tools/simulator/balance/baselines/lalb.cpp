@@ -9,8 +9,8 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr std::size_t lalb_window = 128;         // RECV_QUEUE_SIZE
-constexpr double lalb_rate_min = 1;            // requests/s: DEFAULT_QPS
+constexpr std::size_t lalb_window = 128;    // RECV_QUEUE_SIZE
+constexpr double lalb_rate_min = 1;         // requests/s: DEFAULT_QPS
 constexpr double first_weight = 1e6;        // 1 request/s at 1 us: WEIGHT_SCALE, for whoever starts the tree
 constexpr double least_weight = 1;          // min_weight 1000, at a WEIGHT_SCALE of 1e9 for first_weight
 constexpr double punished_in_flight = 1.5;  // punish_inflight_ratio: mean ages up to this are normal

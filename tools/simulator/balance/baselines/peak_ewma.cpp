@@ -54,10 +54,7 @@ class p2c_peak_ewma final : public counting_policy {
 class brpc_p2c final : public counting_policy {
  public:
   brpc_p2c(const policy_context& of, std::uint64_t seed, std::size_t choices)
-      : counting_policy(of, seed),
-        choices_(choices),
-        deadline_(to_seconds(of.deadline)),
-        nodes_(of.servers) {
+      : counting_policy(of, seed), choices_(choices), deadline_(to_seconds(of.deadline)), nodes_(of.servers) {
     sampled_.reserve(choices);
   }
 

@@ -19,7 +19,8 @@ class random_choice final : public counting_policy {
 // Each router starts somewhere else, as clients do that shuffle their addresses.
 class round_robin final : public counting_policy {
  public:
-  round_robin(const policy_context& of, std::uint64_t seed) : counting_policy(of, seed), next_(random_() >> 32) {}
+  round_robin(const policy_context& of, std::uint64_t seed)
+      : counting_policy(of, seed), next_(random_() >> 32) {}
 
  private:
   std::optional<server_index> pick(const pick_request& what, time_point) override {

@@ -303,7 +303,8 @@ double prequal_reuse(double pool, double servers, double probes, double removals
   return surplus <= 0 ? most_uses : std::clamp((1 + pool_growth) / surplus, 1., most_uses);
 }
 
-std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how) {
+std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed,
+                                     const prequal_options& how) {
   return std::make_unique<prequal>(of, seed, how);
 }
 

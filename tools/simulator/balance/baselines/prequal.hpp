@@ -105,7 +105,8 @@ struct prequal_options {
 double prequal_reuse(double pool, double servers, double probes, double removals);
 
 /// Bounds: shares and quantiles in [0, 1], rates >= 0.
-std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how);
+std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed,
+                                     const prequal_options& how);
 
 /// YARP's Po2C as Prequal describes it (section 5.2): two at random, the lower RIF by what each said when it
 /// was last polled, every 500 ms.

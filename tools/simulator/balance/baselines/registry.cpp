@@ -107,7 +107,7 @@ std::vector<std::string> policy_names() {
 }
 
 result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
-                                                  std::uint64_t seed) {
+                                            std::uint64_t seed) {
   for (const auto& each : all_policies())
     if (each.name == name) return each.make(of, seed);
   if (name.starts_with(troupe_prefix)) {
@@ -119,7 +119,8 @@ result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_
   std::string known;
   for (const auto& each : all_policies()) known += (known.empty() ? "" : ", ") + each.name;
   return {code::invalid_argument, "there is no contender called " + std::string(name) + ": take one of " +
-                                      known + ", hcl_q.99 for HCL at that quantile, or " + std::string(troupe_prefix) +
+                                      known + ", hcl_q.99 for HCL at that quantile, or " +
+                                      std::string(troupe_prefix) +
                                       "hcl for that policy over our own statistics"};
 }
 

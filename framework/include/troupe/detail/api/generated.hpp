@@ -5,9 +5,9 @@
 #include <concepts>
 
 #include <troupe/affinity.hpp>
-#include <troupe/detail/api/param_views.hpp>
 #include <troupe/client.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/api/param_views.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/service.hpp>
 #include <troupe/sink.hpp>

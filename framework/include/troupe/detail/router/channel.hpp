@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 
 namespace troupe::router {
 

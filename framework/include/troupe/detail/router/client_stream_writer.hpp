@@ -6,9 +6,9 @@
 #include <functional>
 #include <memory>
 
-#include <troupe/detail/runtime/adaptive_mutex.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/detail/router/channel.hpp>
+#include <troupe/detail/runtime/adaptive_mutex.hpp>
 #include <troupe/detail/wire/stream.hpp>
 
 namespace troupe::router {

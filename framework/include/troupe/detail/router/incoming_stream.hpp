@@ -13,14 +13,14 @@
 
 #include <capnp/any.h>
 
-#include <troupe/detail/runtime/item_queue.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/router/call_error.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/client_stream_writer.hpp>
+#include <troupe/detail/runtime/item_queue.hpp>
 #include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/message.hpp>
+#include <troupe/router/call_error.hpp>
 
 namespace troupe::router {
 
@@ -91,7 +91,7 @@ class incoming_stream {
   item_admission admit_;  // empty unless memory is limited
   bool is_asked_for_ = false;
   std::uint32_t first_credit_ = streaming::stream_window::first;  // not changed once there are items to read
-  std::atomic<std::uint64_t> from_{0};                      // an attempt; none: it has not begun
+  std::atomic<std::uint64_t> from_{0};                            // an attempt; none: it has not begun
 
   // The reader's alone:
   attempt_id noted_;  // whose items `receive_window_` are of

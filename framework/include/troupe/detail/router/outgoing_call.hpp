@@ -17,16 +17,16 @@
 
 #include <capnp/any.h>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/method_id.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
+#include <troupe/detail/wire/call.hpp>
+#include <troupe/detail/wire/pool_allocator.hpp>
 #include <troupe/router/call_error.hpp>
 #include <troupe/rpc/method_traits.hpp>
 #include <troupe/rpc/trace_context.hpp>
-#include <troupe/detail/wire/call.hpp>
-#include <troupe/detail/wire/pool_allocator.hpp>
 
 namespace troupe::router {
 

@@ -10,8 +10,8 @@
 #include <utility>
 #include <variant>
 
-#include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/detail/runtime/inbox.hpp>
 
 namespace troupe::runtime {
 
@@ -39,8 +39,8 @@ class returned_call {
 
 class run_queue {
  public:
-  using item = std::variant<std::unique_ptr<queued_request, runtime::hand_back>, std::shared_ptr<returned_call>,
-                            std::function<void()>>;
+  using item = std::variant<std::unique_ptr<queued_request, runtime::hand_back>,
+                            std::shared_ptr<returned_call>, std::function<void()>>;
 
   /// False when the actor is gone; then the item is untouched.
   [[nodiscard]] bool put(item& what) { return inbox_.put(what); }

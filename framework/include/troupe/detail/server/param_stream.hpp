@@ -5,10 +5,10 @@
 #include <functional>
 #include <memory>
 
-#include <troupe/detail/runtime/item_queue.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/detail/streaming/flow_control.hpp>
+#include <troupe/detail/runtime/item_queue.hpp>
 #include <troupe/detail/server/memory_charge.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/message.hpp>
 
 namespace troupe::server {
@@ -56,8 +56,8 @@ class param_stream {
   incoming_request* of_;                 // null once that has ended
   std::shared_ptr<peer_budget> budget_;  // null for callers in this process
   runtime::item_queue<queued_item, error> items_;
-  streaming::receive_window receive_window_;   // the handler's
-  streaming::stream_window window_;  // the server's
+  streaming::receive_window receive_window_;  // the handler's
+  streaming::stream_window window_;           // the server's
 };
 
 }  // namespace troupe::server

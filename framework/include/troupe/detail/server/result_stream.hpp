@@ -12,11 +12,11 @@
 #include <memory>
 #include <vector>
 
-#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/detail/streaming/flow_control.hpp>
-#include <troupe/detail/server/param_stream.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/detail/server/memory_charge.hpp>
+#include <troupe/detail/server/param_stream.hpp>
+#include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/stream.hpp>
 
 namespace troupe::server {

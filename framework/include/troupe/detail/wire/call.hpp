@@ -22,13 +22,13 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/rpc/criticality.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
-#include <troupe/rpc/idempotency.hpp>
 #include <troupe/detail/rpc/shedding_level.hpp>
-#include <troupe/rpc/trace_context.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/message_builder.hpp>
+#include <troupe/rpc/criticality.hpp>
+#include <troupe/rpc/idempotency.hpp>
+#include <troupe/rpc/trace_context.hpp>
 
 namespace troupe::wire {
 

@@ -1,7 +1,8 @@
 // A frame that is being read: its bytes, the reader that keeps to the limits, and its root.
 //
 // Made once a frame and handed on with it, as checking a message and finding its root is a tenth of what a
-// small call costs. What a frame says is read by the codec of its kind: hello.hpp, call.hpp, control_frames.hpp.
+// small call costs. What a frame says is read by the codec of its kind: hello.hpp, call.hpp,
+// control_frames.hpp.
 #pragma once
 
 #include <cstddef>
@@ -17,9 +18,9 @@
 #include <troupe/base/result.hpp>
 #include <troupe/call.capnp.h>
 #include <troupe/detail/wire/kj_errors.hpp>
-#include <troupe/wire/frame.hpp>
 #include <troupe/detail/wire/pool_allocator.hpp>
 #include <troupe/detail/wire/validation.hpp>
+#include <troupe/wire/frame.hpp>
 
 namespace troupe::wire {
 

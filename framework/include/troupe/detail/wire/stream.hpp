@@ -69,8 +69,8 @@ struct credit {
 };
 void write(capnp::MessageBuilder& to, const credit& what);
 
-/// A message of a membership sync (membership/codec/gossip_codec.hpp), maybe sealed, as an item of its channel: the one of no
-/// attempt. In one segment however long it is.
+/// A message of a membership sync (membership/codec/gossip_codec.hpp), maybe sealed, as an item of its
+/// channel: the one of no attempt. In one segment however long it is.
 class sync_frame {
  public:
   explicit sync_frame(std::span<const std::byte> message);

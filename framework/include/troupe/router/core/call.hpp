@@ -12,10 +12,10 @@
 #include <troupe/base/method_id.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/router/retry/attempt_outcome.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
-#include <troupe/rpc/method_traits.hpp>
+#include <troupe/router/retry/attempt_outcome.hpp>
 #include <troupe/rpc/idempotency.hpp>
+#include <troupe/rpc/method_traits.hpp>
 #include <troupe/rpc/trace_context.hpp>
 
 namespace troupe::router {
@@ -48,8 +48,9 @@ struct attempt_record {
   node_id node;
   double score = 0;  // at the pick; lowest wins
   time_point started{};
-  time_point ended{};                          // == started while under way
-  retry::attempt_outcome fate = retry::attempt_outcome::never_sent;  // while under way: lost, as far as anybody knows
+  time_point ended{};  // == started while under way
+  retry::attempt_outcome fate =
+      retry::attempt_outcome::never_sent;  // while under way: lost, as far as anybody knows
   troupe::code code = troupe::code::ok;
   std::string note;  // "overloaded", "connection lost", ...; empty on the hot path
 };
@@ -90,8 +91,8 @@ using actions = std::vector<action>;
 /// What came back for one attempt.
 struct answer {
   retry::attempt_outcome fate = retry::attempt_outcome::answered;  // answered, refused or bounced
-  troupe::code code = troupe::code::ok;      // of the application (answered) or of the refusal
-  std::string_view text;                     // of a refusal
+  troupe::code code = troupe::code::ok;  // of the application (answered) or of the refusal
+  std::string_view text;                 // of a refusal
   const rpc::load_report* load = nullptr;
   rpc::advice advice = rpc::advice::may_retry;  // of a refusal
   node_id from{};                               // who says so; 0: whoever was asked

@@ -12,8 +12,8 @@
 #include <troupe/base/option_list.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
-#include <troupe/router/retry/options.hpp>
 #include <troupe/router/core/service_options.hpp>
+#include <troupe/router/retry/options.hpp>
 
 namespace troupe::router {
 
@@ -21,7 +21,7 @@ struct options {
   balancing::options balance;
   retry::options retry;
   balancing::policy_kind policy = balancing::policy_kind::dynamic_score;  // of services that name none
-  std::map<std::string, service_options, std::less<>> services;       // by name
+  std::map<std::string, service_options, std::less<>> services;           // by name
 
   // About 300 bytes each, when used.
   std::uint32_t calls_max = 262'144;

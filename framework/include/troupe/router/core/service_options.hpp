@@ -27,13 +27,13 @@ struct weight_setting {
 
 struct service_options {
   std::optional<balancing::policy_kind> policy;  // none: as it is
-  std::vector<weight_setting> weights;         // of other terms: as they are
-  std::optional<std::uint32_t> aperture;       // as options::aperture; none: as it is
-  std::vector<option_setting> changes;         // "balance.warm_up", "retry.attempts_max"; later ones count
+  std::vector<weight_setting> weights;           // of other terms: as they are
+  std::optional<std::uint32_t> aperture;         // as options::aperture; none: as it is
+  std::vector<option_setting> changes;           // "balance.warm_up", "retry.attempts_max"; later ones count
 
-  /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the sections
-  /// balance and retry with the section before it. Errors: invalid_argument, for a name that is none, with what
-  /// was probably meant, and for a value out of its bounds.
+  /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the
+  /// sections balance and retry with the section before it. Errors: invalid_argument, for a name that is
+  /// none, with what was probably meant, and for a value out of its bounds.
   result<void> set(std::string_view written, std::string_view value);
 
   /// The options of all services with what is said here changed. Errors: invalid_argument, for what `set`
@@ -69,6 +69,6 @@ result<service_line> parse_service_line(std::string_view text);
 /// `all` with those weights changed. Errors: invalid_argument, for a term that is none, listing the terms,
 /// and for weights that balancing::options::validate refuses.
 result<balancing::options> with_weights(const balancing::options& all,
-                                      const std::vector<weight_setting>& weights);
+                                        const std::vector<weight_setting>& weights);
 
 }  // namespace troupe::router

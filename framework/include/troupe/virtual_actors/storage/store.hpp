@@ -65,7 +65,8 @@ enum class if_missing : bool { fail, create };
 ///   postgresql://ann@one,two/bank   as libpq reads it: of several hosts the one that takes writes
 ///
 /// Errors: invalid_argument for another place; unavailable; not_found; failed_precondition where a later
-/// release has made its tables; unimplemented if the program does not link troupe::sqlite or troupe::postgres.
+/// release has made its tables; unimplemented if the program does not link troupe::sqlite or
+/// troupe::postgres.
 result<std::shared_ptr<store>> open(std::string_view place, if_missing then = if_missing::create);
 
 }  // namespace troupe::storage

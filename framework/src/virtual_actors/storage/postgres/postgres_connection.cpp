@@ -1,3 +1,5 @@
+#include "virtual_actors/storage/postgres/postgres_connection.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -7,7 +9,6 @@
 #include <poll.h>
 
 #include "virtual_actors/storage/database.hpp"
-#include "virtual_actors/storage/postgres/postgres_connection.hpp"
 
 namespace troupe::storage {
 
