@@ -13,9 +13,23 @@ add_compile_options(-fno-semantic-interposition -fno-plt -fvisibility-inlines-hi
 include(TroupeModules)
 troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
-# None of these is on the path of a call.
-troupe_optimize_lightly(troupe_admin troupe_config troupe_gateway_interface troupe_membership troupe_node troupe_os
-  troupe_telemetry_logging troupe_virtual_actors_storage)
+# These modules do little or nothing for each call.
+troupe_optimize_lightly(troupe_admin troupe_config troupe_gateway_interface troupe_membership troupe_membership_codec
+  troupe_membership_swim troupe_node troupe_os troupe_security troupe_telemetry_logging troupe_virtual_actors_storage)
+
+# These modules all include CAF, Cap'n Proto and spdlog.
+if(CMAKE_UNITY_BUILD)
+  troupe_add_precompiled(troupe_dependencies
+    HEADERS <caf/event_based_actor.hpp> <caf/actor_system.hpp> <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
+      <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
+    LINKS CAF::core CapnProto::capnp spdlog::spdlog)
+  foreach(module runtime router server membership api virtual_actors reflection config telemetry_logging admin node
+      telemetry_exporters gateway testing)
+    if(TARGET troupe_${module})
+      target_precompile_headers(troupe_${module} REUSE_FROM troupe_dependencies)
+    endif()
+  endforeach()
+endif()
 
 # The admin service's stubs come from Troupe's own compiler plugin. They are placed next to what idl/ generates.
 set(idl_root "${PROJECT_SOURCE_DIR}/idl")
@@ -28,7 +42,6 @@ add_custom_command(
   DEPENDS capnpc-troupe "${idl_root}/troupe/admin.capnp" "${idl_root}/troupe/annotations.capnp"
   COMMENT "Generating admin.troupe.hpp"
   VERBATIM)
-set_source_files_properties(${admin_stubs} PROPERTIES COMPILE_OPTIONS -w)
 target_sources(troupe_admin PRIVATE ${admin_stubs})
 troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
@@ -43,6 +56,8 @@ if(TARGET troupe_gateway)
     VERBATIM)
   target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
   target_link_libraries(troupe_gateway PUBLIC CapnProto::kj-async CapnProto::kj-http CapnProto::kj-tls)
+  # GCC reports KJ's inspection of vtables, which it uses to trace promises.
+  target_compile_options(troupe_gateway PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
   troupe_optimize_lightly(troupe_telemetry_exporters)
 endif()
 

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include <capnp/any.h>
-#include <spdlog/logger.h>
 
 #include <troupe/application_error.hpp>
 #include <troupe/base/principal.hpp>
@@ -15,6 +14,7 @@
 #include <troupe/detail/api/activation_context.hpp>
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/router/channel.hpp>
+#include <troupe/detail/runtime/logger.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/trace_context.hpp>

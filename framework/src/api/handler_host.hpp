@@ -1,8 +1,7 @@
 // The interface through which a request's context reaches the host of its handler.
 #pragma once
 
-#include <spdlog/logger.h>
-
+#include <troupe/detail/runtime/logger.hpp>
 #include <troupe/task.hpp>
 
 #include "server/incoming_request.hpp"

@@ -1,4 +1,4 @@
-// A writer of compact JSON text. It avoids nlohmann/json.hpp, which is slow to compile.
+// A writer of compact JSON text. It avoids the nlohmann library, which is slow to compile.
 #pragma once
 
 #include <string>

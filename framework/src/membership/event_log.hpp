@@ -1,7 +1,7 @@
 // What happens to members, as a node's log tells it.
 #pragma once
 
-#include <spdlog/logger.h>
+#include <troupe/detail/runtime/logger.hpp>
 
 #include "membership/swim/swim.hpp"
 

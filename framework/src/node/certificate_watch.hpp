@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <spdlog/logger.h>
+#include <troupe/detail/runtime/logger.hpp>
 
 #include "net/event_loop.hpp"
 #include "net/timer.hpp"

@@ -10,10 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include <spdlog/logger.h>
-
 #include <troupe/base/principal.hpp>
 #include <troupe/config/options.hpp>
+#include <troupe/detail/runtime/logger.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/membership/swim/member.hpp>
 

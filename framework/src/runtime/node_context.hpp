@@ -9,11 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include <spdlog/logger.h>
-
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
+#include <troupe/detail/runtime/logger.hpp>
 #include <troupe/net/keep_alive.hpp>
 #include <troupe/net/link_limits.hpp>
 

@@ -7,9 +7,8 @@
 #include <string>
 #include <utility>
 
-#include <spdlog/spdlog.h>
-
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/logger.hpp>
 
 #include "runtime/clock.hpp"
 

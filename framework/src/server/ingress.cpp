@@ -28,7 +28,7 @@ sender sender_of(const identity& self, const std::string& name, const principal*
   return {.self = self,
           .name = certified->kind == principal_kind::node ? name : short_name(*certified),
           .shown = *certified,
-          .peer = {authentication::certificate, short_name(*certified)}};
+          .peer = {authentication::certified, short_name(*certified)}};
 }
 
 /// What arrived is not only as long as a request, but has room for its answer: an item waits as it is.

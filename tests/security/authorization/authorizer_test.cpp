@@ -35,7 +35,7 @@ TEST_CASE("an insecure node accepts restricted admin methods only from its own m
 TEST_CASE("a denial names the principal, the method and the rule, or the option that is missing") {
   const auto checked = reference::make_authorizer();
   const auto& method = *checked.find(reference::vault_id, 1);
-  const peer gateway{peer::authentication::certificate, "node:gateway"};
+  const peer gateway{peer::authentication::certified, "node:gateway"};
   CHECK(checked.authorize(method, gateway, "client:low").error().text ==
         "client:low may not call x.Vault.byOption: not listed in the allow rule 'x.Vault.byOption: "
         "role:clerk node:*'");

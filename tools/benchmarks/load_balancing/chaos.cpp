@@ -178,8 +178,7 @@ result<bool> run(const settings& how, const std::filesystem::path& folder) {
   const auto program =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   // Who is cut off is so by his port: everything has to go there.
-  const std::vector<std::string> arguments = {"--executions", executed_in.string(), "--links.nearby",
-                                              "false"};
+  const std::vector<std::string> arguments = {"--executions", executed_in.string(), "--links.nearby=false"};
   const local::cluster_file plan{"chaos", {{"worker", program, replicas, arguments}}, {}};
   auto cluster = local::start_ready(plan, folder / "cluster");
   if (!cluster) return cluster.error();

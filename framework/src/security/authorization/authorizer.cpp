@@ -43,7 +43,7 @@ result<void> authorizer::authorize(const method& called, const peer& sender,
     return check_rules(called, on_behalf_of);
   }
   // Without a certificate the sender has no principal that a rule could match.
-  if (sender.authenticated_by != peer::authentication::certificate) return {};
+  if (sender.authenticated_by != peer::authentication::certified) return {};
   return check_rules(called, sender.principal);
 }
 
@@ -54,7 +54,7 @@ result<void> authorizer::authorize_impersonation(const peer& sender, std::string
     return error{code::permission_denied,
                  "a call can be made only on behalf of client:NAME, operator:NAME or anonymous"};
   // A sender without a certificate gains nothing: it could make the same call for itself.
-  if (sender.is_local || sender.authenticated_by != peer::authentication::certificate ||
+  if (sender.is_local || sender.authenticated_by != peer::authentication::certified ||
       policy_->may_impersonate(sender.principal, principal))
     return {};
   return error{

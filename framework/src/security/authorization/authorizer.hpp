@@ -21,9 +21,9 @@ namespace troupe::security {
 /// The process that sent a request, as its connection has authenticated it.
 struct peer {
   enum class authentication : std::uint8_t {
-    none,         // on another machine, and admitted without credentials because the node is insecure
-    shared_key,   // has the cluster key; on a node without a key, runs on the same machine
-    certificate,  // has proven that it is `principal`
+    none,        // on another machine, and admitted without credentials because the node is insecure
+    shared_key,  // has the cluster key; on a node without a key, runs on the same machine
+    certified,   // has proven that it is `principal`
   };
 
   authentication authenticated_by = authentication::none;
