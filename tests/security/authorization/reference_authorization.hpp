@@ -32,12 +32,12 @@ inline std::array<peer, 8> peers() {
   using enum peer::authentication;
   return {{{none},
            {shared_key},
-           {certificate, "node:self", true},
-           {certificate, "node:gateway"},
-           {certificate, "node:other"},
-           {certificate, "client:clerk"},
-           {certificate, "client:low"},
-           {certificate, "operator:ann"}}};
+           {certified, "node:self", true},
+           {certified, "node:gateway"},
+           {certified, "node:other"},
+           {certified, "client:clerk"},
+           {certified, "client:low"},
+           {certified, "operator:ann"}}};
 }
 
 inline bool has_valid_name(std::string_view principal, std::string_view prefix) {

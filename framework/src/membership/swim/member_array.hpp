@@ -87,9 +87,9 @@ class member_array {
     for (std::size_t draw = 0; draw < 3 * count && picked.size() < count; ++draw)
       consider(nodes_[random.below(size)]);
     if (picked.size() == count || live_ > walk_max) return picked;
-    const auto start = random.below(size);
+    const auto first_index = random.below(size);
     for (std::uint32_t step = 0; step < size && picked.size() < count; ++step)
-      consider(nodes_[(start + step) % size]);
+      consider(nodes_[(first_index + step) % size]);
     return picked;
   }
 
