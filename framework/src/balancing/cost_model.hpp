@@ -64,9 +64,11 @@ inline double expected_path(const replica_stats& of, double usual, double second
   return of.path * kept + usual * (1 - kept);
 }
 
-/// The await time of a replica that is an outlier. It decays toward the median without new samples, and
-/// one short sample is enough to try the replica again.
+/// The await time of a replica that is an outlier. It decays toward the median of all replicas without new
+/// samples. It is that median while the replica seems to have recovered; otherwise the replica would get too
+/// few calls to prove it.
 inline double expected_awaited(const suspend_time_estimator& of, const pick_baseline& at) {
+  if (of.seems_recovered(at.awaited)) return at.awaited;
   const double kept = std::exp(-(at.seconds - of.noted) / at.memory);
   return at.awaited + std::max(std::min(of.median.value(), of.last) - at.awaited, 0.) * kept;
 }

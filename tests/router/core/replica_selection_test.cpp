@@ -145,6 +145,17 @@ TEST_CASE("replicas with a slow backend are avoided until it recovers") {
   }
 }
 
+TEST_CASE("a replica whose backend has recovered rarely stays without calls") {
+  int starved = 0;
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    virtual_cluster cluster(replicas_with({.wait_factor = 10, .end = 15s}, 3, 4), 1, {}, seed);
+    cluster.run(with_varying_times({.rate = 200, .end = 45s, .work = 1ms, .wait = 50ms}));
+    for (std::size_t replica = 0; replica < 3; ++replica)
+      starved += cluster.traffic_share(replica, 40s, 45s) < .15 ? 1 : 0;
+  }
+  CHECK(starved <= 4);  // of 90
+}
+
 // --- Bursts ---------------------------------------------------------------------------------------------
 
 TEST_CASE("bursts spread evenly, although the replicas last served different calls") {

@@ -15,8 +15,9 @@ namespace troupe::balancing {
 /// Durations are in seconds, and times in seconds since the evidence began.
 struct suspend_time_estimator {
   running_median median;
-  double last = 0;                       // the latest sample
-  double noted = 0;                      // when it arrived
+  double last = 0;    // the latest sample
+  double recent = 0;  // a moving geometric mean, in which the latest sample has half the weight
+  double noted = 0;   // when the latest sample arrived
   double samples = 0, long_samples = 0;  // decaying counts
 
   /// `best_median` is the lowest median of any replica. The counts cover about `memory` seconds, or the last
@@ -28,7 +29,13 @@ struct suspend_time_estimator {
     long_samples = long_samples * kept + (awaited > tolerance * best_median + noise ? 1 : 0);
     median.add(awaited);
     last = awaited;
+    recent = recent > 0 ? std::sqrt(recent * std::max(awaited, noise)) : awaited;
     noted = seconds;
+  }
+
+  /// True if the latest samples are closer to `usual` than to this replica's own median, by ratio.
+  bool seems_recovered(double usual) const {
+    return std::min(last, recent) < std::sqrt(median.value() * usual);
   }
 
   /// True if its share of long samples is more than four standard deviations above both a half and
