@@ -55,14 +55,13 @@ if(TARGET troupe_gateway)
     COMMENT "Embedding the dashboard"
     VERBATIM)
   target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
-  target_link_libraries(troupe_gateway PUBLIC CapnProto::kj-async CapnProto::kj-http CapnProto::kj-tls)
   # GCC reports KJ's inspection of vtables, which it uses to trace promises.
   target_compile_options(troupe_gateway PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
   troupe_optimize_lightly(troupe_telemetry_exporters)
 endif()
 
 troupe_add_component(gateway MODULES gateway telemetry_exporters
-  LINKS CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core OpenSSL::SSL)
+  LINKS CAF::core CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core OpenSSL::SSL)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)

@@ -5,7 +5,7 @@ troupe_add_precompiled(troupe_test_precompiled
   HEADERS
     <doctest/doctest.h> <algorithm> <chrono> <cstdint> <functional> <map> <memory> <optional> <string> <vector>
   LINKS doctest::doctest)
-target_compile_options(troupe_test_precompiled PRIVATE -O0)
+target_compile_options(troupe_test_precompiled PRIVATE ${troupe_test_optimization})
 
 # The main of them all; doctest's implementation, compiled once.
 add_library(troupe_test_main OBJECT main.cpp)

@@ -80,6 +80,11 @@ function(troupe_add_tool name)
   troupe_set_warnings(${name})
 endfunction()
 
+# With sanitizers, unoptimized tests would run too slowly.
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  set(troupe_test_optimization -O0)
+endif()
+
 # troupe_add_test(<name> [SOURCES <file>...] [LINKS <target>...] [LABEL <unit|cluster|...>] [SECONDS <limit>]
 #                 [SERIAL] [OPTIMIZED])
 #
@@ -97,7 +102,7 @@ function(troupe_add_test name)
   # Clang's -Wconversion includes this warning, unlike GCC's. It objects to loops over lists of literals.
   target_compile_options(${target} PRIVATE -Wno-sign-conversion)
   if(NOT arg_OPTIMIZED)
-    target_compile_options(${target} PRIVATE -O0)
+    target_compile_options(${target} PRIVATE ${troupe_test_optimization})
     target_precompile_headers(${target} REUSE_FROM troupe_test_precompiled)
   endif()
   add_test(NAME ${name} COMMAND ${target})

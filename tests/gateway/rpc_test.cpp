@@ -138,7 +138,7 @@ TEST_CASE_FIXTURE(rpc_caller, "a client in another language calls by its own lib
   }
   const std::string sources = std::getenv("TROUPE_SOURCE_DIR");
   const auto line = "python3 " + sources + "/tests/gateway/call_by_python.py " +
-                    to_string(*served.rpc_address()) + " " + sources + "/tests/service " + sources + "/idl";
+                    to_string(*served.rpc_address()) + " " + sources + "/tests/api " + sources + "/idl";
   FILE* const python = ::popen(line.c_str(), "r");
   REQUIRE(python != nullptr);
   char said[100] = {};

@@ -6,5 +6,5 @@ troupe_add_test(virtual_actors
     schedule_test.cpp
     world_fixture.cpp
   LINKS troupe_static_sqlite troupe_static_postgres
-  SECONDS 240)
+  OPTIMIZED SECONDS 240)
 troupe_add_idl(troupe_test_virtual_actors cell.capnp)

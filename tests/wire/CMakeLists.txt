@@ -13,7 +13,8 @@ troupe_add_test(wire
     stream_scheduler_test.cpp
     stream_test.cpp
     validation_test.cpp
-  LINKS troupe_wire)
+  LINKS troupe_wire
+  OPTIMIZED)
 target_compile_definitions(troupe_test_wire PRIVATE TROUPE_IDL="${PROJECT_SOURCE_DIR}/idl/troupe")
 # It has an operator new of its own.
 set_source_files_properties(call_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

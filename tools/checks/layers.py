@@ -19,7 +19,8 @@ UMBRELLA_HEADER = "framework/include/troupe/troupe.hpp"
 
 # The first match gives the libraries, any of which allows an include.
 LIBRARY_INCLUDES = [
-    (r"caf/", "caf"), (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
+    (r"kj/compat/", "kj_http"), (r"caf/", "caf"),
+    (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
     (r"spdlog/|fmt/", "spdlog"), (r"CLI/", "cli"), (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"tsl/", "tsl"),
     (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"),
     (r"openssl/", "openssl"), (r"xxh(ash|3)\.h$", "xxhash"), (r"arpa/inet\.h$", "addresses system"),

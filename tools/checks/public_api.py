@@ -1,8 +1,9 @@
 """Checks the boundary of the public API, framework/include/troupe.
 
 - A public header includes only public headers, and nothing of CAF, OpenSSL or KJ's asynchronous library.
-- The examples and the package test's project include only <troupe/troupe.hpp>, the two headers for tests, and
-  generated headers.
+  Only direct includes are checked: every header that Cap'n Proto generates brings in that library itself.
+- The examples and the package test's project include only <troupe/troupe.hpp>, <troupe/clock.hpp>, the two
+  headers for tests, and generated headers.
 """
 
 import re
@@ -14,7 +15,7 @@ PUBLIC_ROOT = "framework/include/"
 USERS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
 GENERATED = re.compile(r"troupe/\w+\.(troupe\.hpp|capnp\.h)$")
-ENTRY_POINTS = re.compile(r"troupe/(troupe|testing/cluster|testing/simulate)\.hpp$")
+ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|testing/cluster|testing/simulate)\.hpp$")
 PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
 
 

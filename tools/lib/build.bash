@@ -36,13 +36,7 @@ missing_packages() {
   done
 }
 
-# Prints those of its arguments that apt cannot install.
-unavailable_packages() {
-  local name
-  for name in "$@"; do
-    LC_ALL=C apt-cache policy "$name" 2>/dev/null | grep -q 'Candidate: [^(]' || echo "$name"
-  done
-}
+is_available() { [[ $(LC_ALL=C apt-cache policy "$1" 2>/dev/null) == *"Candidate: "[^\(]* ]]; }
 
 apt() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=120 "$@" >&2; }
 
@@ -53,7 +47,7 @@ install_packages() {
     say "Continuing; CMake reports any library that it cannot find."
     return 0
   fi
-  local missing unavailable as_root=()
+  local name missing available=() unavailable=() as_root=()
   mapfile -t missing < <(missing_packages)
   [ ${#missing[@]} -gt 0 ] || return 0
 
@@ -64,12 +58,15 @@ install_packages() {
   say "Installing ${missing[*]}"
   ! apt install -y --no-install-recommends "${missing[@]}" || return 0
   say "Updating the package lists, and trying again"
-  apt update || true
-  mapfile -t unavailable < <(unavailable_packages "${missing[@]}")
+  apt update || say "apt-get could not update all package lists; its messages are above."
+  for name in "${missing[@]}"; do
+    if is_available "$name"; then available+=("$name"); else unavailable+=("$name"); fi
+  done
   [ ${#unavailable[@]} -eq 0 ] ||
-    fail_to_install "This system's package sources do not have: ${unavailable[*]}. Debian 12 and 13 have them."
-  apt install -y --no-install-recommends "${missing[@]}" ||
-    fail_to_install "apt-get could not install ${missing[*]}; its messages are above."
+    say "Continuing without these packages, which this system's sources lack (Debian 12 and 13 have them): ${unavailable[*]}"
+  [ ${#available[@]} -gt 0 ] || return 0
+  apt install -y --no-install-recommends "${available[@]}" ||
+    fail_to_install "apt-get could not install ${available[*]}; its messages are above."
 }
 
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }

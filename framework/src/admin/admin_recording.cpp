@@ -1,4 +1,4 @@
-// How the admin service records calls: a witness at the request desk copies them, without their secrets, and
+// How the admin service records calls: an observer at the dispatcher copies them, without their secrets, and
 // the handler sends the copies on. Both run on the event loop. No request ever waits for the reader.
 #include <algorithm>
 #include <deque>

@@ -31,6 +31,9 @@ void send_notification(std::string_view message) {
   if (path.starts_with('@')) address.sun_path[0] = '\0';  // the abstract namespace
   const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return;
+  const timeval timeout{.tv_sec = 1,
+                        .tv_usec = 0};  // a receiver whose queue is full must not block the shutdown
+  ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   ::sendto(fd, message.data(), message.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address),
            static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size()));
   ::close(fd);

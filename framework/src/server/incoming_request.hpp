@@ -94,7 +94,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   void arrived(time_point earlier) { arrived_ = earlier; }
   // REQUIRES of all that follows: it is a request.
   const wire::method_address& method() const { return head_.method; }
-  /// As security::authorizer::number_of. It is 0 until the request desk has found the method.
+  /// As security::authorizer::number_of. It is 0 until the dispatcher has found the method.
   std::uint32_t method_number() const { return method_number_; }
   void set_method_number(std::uint32_t number) { method_number_ = number; }
   capnp::AnyPointer::Reader params() const { return head_.params; }

@@ -1,8 +1,8 @@
 // The links that callers have made to this node, and what comes in on them.
 //
-// It reads frames: hellos and pings it answers itself, requests go to the desk with their caller and their
-// service, cancels to the caller's requests, membership's exchanges to whoever keeps membership. On the event
-// loop's thread.
+// It reads frames: hellos and pings it answers itself, requests go to the dispatcher with their caller and
+// their service, cancels to the caller's requests, membership's exchanges to whoever keeps membership. On the
+// event loop's thread.
 #pragma once
 
 #include <cstddef>
@@ -75,7 +75,8 @@ class ingress final : public net::connection::owner {
   /// Closes the links that are silent, do not read, or have not said hello in time. About once a second.
   void close_overdue(time_point now);
   /// Sends a pong on each link that waits for memory, at most every 200 ms. The pings on such a link are not
-  /// read, and its caller would take the node for dead. Call it whenever the desk polls its waiting work.
+  /// read, and its caller would take the node for dead. Call it whenever the dispatcher polls its waiting
+  /// work.
   void keep_waiting_links_alive(time_point now);
   /// Who asks for what, and which requests are past their deadline. As often.
   void look_at_requests(time_point now);

@@ -1,9 +1,9 @@
-// The desk that a request passes twice. On its way in the admission core is asked about it, and it is handed
-// to its service, or answered at once; on its way back the load report is written into its reply, the core is
-// told how it ended, and the reply leaves.
+// The dispatcher that a request passes twice. On its way in the admission core is asked about it, and it is
+// handed to its service, or answered at once; on its way back the load report is written into its reply, the
+// core is told how it ended, and the reply leaves.
 //
-// Where the answer is a stream, its head is what passes the desk as an answer does: the request counts as
-// answered then, and what follows is forwarded to its reader until the handler ends.
+// Where the answer is a stream, its head is what passes the dispatcher as an answer does: the request counts
+// as answered then, and what follows is forwarded to its reader until the handler ends.
 //
 // On the event loop's thread. It knows neither links nor actors: who sent a request and which service it is
 // for is found out before, by the ingress.

@@ -1,7 +1,7 @@
 // The serving half of a node: an actor on the event loop that wires its parts together.
 //
 //   ingress       links: reads what callers say
-//   request desk  whom the admission core lets in, and what is answered
+//   dispatcher    whom the admission core lets in, and what is answered
 //   supervisor    services: their actors, and starting them again
 //
 // Requests go from the link straight to the service's turn queue, and come back through the outbox, whatever

@@ -74,7 +74,8 @@ struct row {
 };
 
 std::vector<row> read_table(const company& old_one, const company& new_one) {
-  std::ifstream file(from_environment("TROUPE_SOURCE_DIR") + "/tests/cluster/interface_changes.txt");
+  std::ifstream file(from_environment("TROUPE_SOURCE_DIR") +
+                     "/tests/end_to_end/cluster/interface_changes.txt");
   std::vector<row> rows;
   for (std::string line; std::getline(file, line);) {
     if (line.size() < 2) continue;

@@ -9,7 +9,7 @@ set_tests_properties(documentation PROPERTIES RUN_SERIAL ON)
 # With the Troupe that the test `package` has installed.
 add_test(NAME tutorial
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/typed_lines.sh" "${PROJECT_SOURCE_DIR}"
-    "${PROJECT_BINARY_DIR}/tests/package/prefix/bin" framework/docs/tutorial.md)
+    "${PROJECT_BINARY_DIR}/tests/end_to_end/package/prefix/bin" framework/docs/tutorial.md)
 troupe_limit_test(tutorial LABEL package SECONDS 240)
 set_tests_properties(documentation tutorial PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(tutorial PROPERTIES FIXTURES_REQUIRED installed PROCESSORS 2

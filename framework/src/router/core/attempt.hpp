@@ -1,5 +1,5 @@
 // One attempt of a call, from the choice of its replica to what came of it: what the statistics, the throttle
-// and the hedges' gate of its service are told on the way. What follows is the call book's business.
+// and the hedges' gate of its service are told on the way. What follows is the call manager's business.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // The nodes that this router knows, the links to them, and what the statistics are told of both: who can take
 // a call, and whom to be connected to. What a change means for calls under way, it only says: that is the
-// call book's business.
+// call manager's business.
 #pragma once
 
 #include <algorithm>

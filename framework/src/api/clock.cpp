@@ -1,0 +1,11 @@
+#include "runtime/clock.hpp"
+
+#include <troupe/clock.hpp>
+
+namespace troupe {
+
+time_point steady_now() { return runtime::now(); }
+
+duration wall_now() { return runtime::wall(); }
+
+}  // namespace troupe
