@@ -23,8 +23,12 @@ if(CMAKE_UNITY_BUILD)
     HEADERS <caf/event_based_actor.hpp> <caf/actor_system.hpp> <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
       <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
     LINKS CAF::core CapnProto::capnp spdlog::spdlog)
-  foreach(module runtime router server membership api virtual_actors reflection config telemetry_logging admin node
-      telemetry_exporters gateway testing)
+  set(precompiled_modules runtime router server api virtual_actors reflection gateway testing)
+  # GCC 13 and later reject a header that was precompiled at another optimization level.
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+    list(APPEND precompiled_modules admin config membership node telemetry_exporters telemetry_logging)
+  endif()
+  foreach(module IN LISTS precompiled_modules)
     if(TARGET troupe_${module})
       target_precompile_headers(troupe_${module} REUSE_FROM troupe_dependencies)
     endif()

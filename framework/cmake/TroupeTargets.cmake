@@ -41,6 +41,8 @@ function(troupe_set_warnings target)
     -Wno-missing-field-initializers
     # KJ's macros use it.
     $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
+    # GCC 13 and later report any function that takes a temporary and returns a reference.
+    $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_GREATER_EQUAL:$<CXX_COMPILER_VERSION>,13>>:-Wno-dangling-reference>
     # g++ 12 reports members of std::variant's other alternatives.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
     # Of sources that are compiled together it believes that they are headers.

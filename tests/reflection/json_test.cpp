@@ -161,7 +161,7 @@ TEST_CASE("an item of a stream is said as a parameter is, and data by a file, to
   REQUIRE(reflection::fill_item(R"("@a")", capnp::schema::Type::DATA, item, files));
   CHECK(item.getAs<capnp::Data>().size() == 12);
   REQUIRE(reflection::fill_item(R"("tea")", capnp::schema::Type::TEXT, item));
-  CHECK(item.getAs<capnp::Text>() == "tea");
+  CHECK(item.asReader().getAs<capnp::Text>() == "tea");
   REQUIRE(reflection::fill_item(R"({"paper": "lined"})", capnp::Schema::from<desk::Sheet>(), item));
   CHECK(item.getAs<desk::Sheet>().getPaper() == desk::Paper::LINED);
   const auto wrong = reflection::fill_item("5", capnp::schema::Type::TEXT, item);

@@ -1,6 +1,8 @@
 #include <stdexcept>
 #include <string>
 
+#include <spdlog/fmt/fmt.h>
+
 #include <troupe/client.hpp>
 
 #include "rpc/call_chain.hpp"
@@ -59,7 +61,7 @@ void prolong_chain(router::outgoing_call& made, const server::incoming_request& 
                            why + ": " + rpc::chain_text(chain) + " -> " + std::string(made.service)));
   };
   if (rpc::chain_length(chain) > rpc::chain_length_max)
-    refuse("the call goes in circles, as " + std::to_string(rpc::chain_length_max) + " handlers wait for it");
+    refuse(fmt::format("the call goes in circles, as {} handlers wait for it", rpc::chain_length_max));
   else if (comes_back && made.traits.reentrancy == rpc::reentrancy::refused)
     refuse("the method refuses calls that come back to a service which waits for them");
 }
