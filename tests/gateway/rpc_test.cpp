@@ -15,6 +15,7 @@
 
 #include "api/lab.hpp"
 #include "gateway/http.hpp"
+#include "typeless_request.hpp"
 #include "wire/aliasing.hpp"
 
 using namespace troupe;
@@ -92,7 +93,8 @@ TEST_CASE_FIXTURE(rpc_caller, "parameters with aliased pointers are not copied")
   auto lookup = gateway.serviceRequest();
   lookup.setName("lab.Bench");
   auto bench = lookup.send().wait(client.getWaitScope()).getService();
-  auto request = bench.typelessRequest(capnp::typeId<lab::Bench>(), 0, capnp::MessageSize{4096, 0});
+  auto request =
+      troupe::test::typeless_request(bench, capnp::typeId<lab::Bench>(), 0, capnp::MessageSize{4096, 0});
   wire::test::fill_aliased(request.initAsAnyStruct(0, 2).getPointerSection()[1], 10);
   CHECK_THROWS(request.send().wait(client.getWaitScope()));
   CHECK(told->executed == 0);

@@ -23,6 +23,7 @@
 #include "node/registry.hpp"
 #include "node/stranger_fixture.hpp"
 #include "server/incoming_request.hpp"
+#include "typeless_request.hpp"
 
 namespace troupe::authorization_test {
 
@@ -264,7 +265,8 @@ void check_rpc(const node& gateway, const std::string& principal) {
     INFO(principal, " calls ", method.name, " by RPC at ", gateway.name());
     auto lookup = directory.serviceRequest();
     lookup.setName(std::string(interface.service));
-    auto request = lookup.send().getService().typelessRequest(method.interface_id, method.ordinal, nullptr);
+    auto request =
+        troupe::test::typeless_request(lookup.send().getService(), method.interface_id, method.ordinal);
     std::string outcome;
     try {
       outcome = request.send().wait(client.getWaitScope()).getAs<guard::Caller>().getPrincipal().cStr();
