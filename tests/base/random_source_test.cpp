@@ -30,9 +30,9 @@ TEST_CASE("equal seeds give equal numbers, other seeds give others") {
 
 TEST_CASE("a seed of 0 is a seed like any other") {
   random_source random(0);
-  std::uint64_t all = 0;
-  for (int i = 0; i < 64; ++i) all |= random();
-  CHECK(all == ~0ULL);
+  std::uint64_t seen_bits = 0;
+  for (int i = 0; i < 64; ++i) seen_bits |= random();
+  CHECK(seen_bits == ~0ULL);
 }
 
 TEST_CASE("the sequence of a seed is fixed: a printed seed replays on every machine") {
@@ -95,13 +95,13 @@ TEST_CASE("a sample draws nobody twice, everybody as often, in any order") {
   std::array<int, 10> drawn{}, first{};
   const int draws = 10'000;
   for (int i = 0; i < draws; ++i) {
-    std::vector<std::size_t> all(10);
-    std::iota(all.begin(), all.end(), std::size_t{0});
-    random.sample(all, 3);
-    REQUIRE(all.size() == 3);
-    REQUIRE(std::set(all.begin(), all.end()).size() == 3);
-    for (const auto one : all) ++drawn[one];
-    ++first[all[0]];
+    std::vector<std::size_t> numbers(10);
+    std::iota(numbers.begin(), numbers.end(), std::size_t{0});
+    random.sample(numbers, 3);
+    REQUIRE(numbers.size() == 3);
+    REQUIRE(std::set(numbers.begin(), numbers.end()).size() == 3);
+    for (const auto one : numbers) ++drawn[one];
+    ++first[numbers[0]];
   }
   for (const auto count : drawn) CHECK(std::abs(count - .3 * draws) < 5 * std::sqrt(.3 * draws));
   for (const auto count : first) CHECK(std::abs(count - .1 * draws) < 5 * std::sqrt(.1 * draws));

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <openssl/opensslv.h>
 #include <unistd.h>
 
 #include "net/loop_fixture.hpp"
@@ -222,7 +223,9 @@ TEST_CASE("a certificate that does not count lets nobody in, and both sides hear
   check(stranger, sound, "does not believe this node's certificate",
         "does not count: it is of another authority");
   check(issued(root, "cart-1", -1s), sound,
-        "does not believe this node's certificate: sslv3 alert certificate expired",
+        OPENSSL_VERSION_PREREQ(3, 2)
+            ? "does not believe this node's certificate: ssl/tls alert certificate expired"
+            : "does not believe this node's certificate: sslv3 alert certificate expired",
         "does not count: certificate has expired");
   check(issued(root, "cart-1", hour, 1000), sound, "does not believe this node's certificate",
         "does not count: certificate is not yet valid");

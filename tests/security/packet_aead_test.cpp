@@ -18,7 +18,7 @@ using namespace troupe;
 using namespace troupe::security;
 using troupe::test::key_of;
 using troupe::test::ring_of;
-using bytes = std::vector<std::byte>;
+using byte_vector = std::vector<std::byte>;
 
 namespace {
 
@@ -31,12 +31,14 @@ salt salt_of(std::uint8_t fill) {
   return made;
 }
 
-bytes bytes_of(const std::string& text) {
+byte_vector bytes_of(const std::string& text) {
   const auto* first = reinterpret_cast<const std::byte*>(text.data());
   return {first, first + text.size()};
 }
 
-std::string text_of(const bytes& from) { return {reinterpret_cast<const char*>(from.data()), from.size()}; }
+std::string text_of(const byte_vector& from) {
+  return {reinterpret_cast<const char*>(from.data()), from.size()};
+}
 
 /// Ann seals for Bob.
 struct pair_of_nodes {
@@ -44,17 +46,17 @@ struct pair_of_nodes {
   packet_aead from{"cluster", salt_of(7), 8};
   packet_aead at{"cluster", salt_of(8), 8};
 
-  bytes seal(const std::string& text = "a ping", const identity& receiver = bob) {
+  byte_vector seal(const std::string& text = "a ping", const identity& receiver = bob) {
     return from.seal(*keys.primary(), content::packet, recipient::of(receiver), keys.digest(),
                      bytes_of(text));
   }
-  decrypt_status open(const bytes& sealed, const identity& as = bob) {
+  decrypt_status open(const byte_vector& sealed, const identity& as = bob) {
     return at.open(sealed, keys, recipient::of(as), got);
   }
   opened got;
 };
 
-std::pair<salt, std::uint64_t> nonce_of(const bytes& sealed) {
+std::pair<salt, std::uint64_t> nonce_of(const byte_vector& sealed) {
   salt of;
   std::copy_n(sealed.begin() + 16, 16, of.begin());
   std::uint64_t number = 0;
@@ -111,7 +113,7 @@ TEST_CASE("a message that is cut at any length, or has one bit flipped at any by
 
 TEST_CASE("a message opens only once, in any order, and not when it is older than the window") {
   pair_of_nodes two;
-  std::vector<bytes> sent;
+  std::vector<byte_vector> sent;
   for (std::uint64_t i = 0; i < replay_window::width + 300; ++i) sent.push_back(two.seal());
   random_source random(3);
   std::vector<std::size_t> order(replay_window::width);
@@ -151,7 +153,7 @@ TEST_CASE("a message is for one node, one life of it, and one cluster") {
 
 TEST_CASE("what is not sealed, of another version, or under a key that is not in the ring is told apart") {
   pair_of_nodes two;
-  CHECK(two.open(bytes(100)) == decrypt_status::unsealed);
+  CHECK(two.open(byte_vector(100)) == decrypt_status::unsealed);
   auto sealed = two.seal();
   sealed[1] = std::byte{2};
   CHECK(two.open(sealed) == decrypt_status::malformed);
@@ -246,7 +248,7 @@ TEST_CASE("rubbish of all lengths changes nothing") {
   random_source random(11);
   const auto real = two.seal();
   for (int i = 0; i < 20'000; ++i) {
-    bytes rubbish(random.below(200));
+    byte_vector rubbish(random.below(200));
     for (auto& one : rubbish) one = static_cast<std::byte>(random() & 0xff);
     // Half of it has a real header, or a piece of one.
     if (i % 2 == 0)

@@ -93,7 +93,7 @@ TEST_CASE("when the node's backlog is full, only peers with unsent responses wai
 
 TEST_CASE("waiting producers resume oldest first, a batch at a time, and an empty queue does not poll") {
   const auto budget = budget_of_64_mib();
-  const time_point start{1000s};
+  const time_point began{1000s};
   backpressure_queue queue;
   CHECK(queue.next_poll() == never);
   memory_charge unsent(budget, memory_use::responses, 20 * mebibyte);
@@ -101,9 +101,9 @@ TEST_CASE("waiting producers resume oldest first, a batch at a time, and an empt
   bool reads = false;
   for (int i = 99; i >= 0; --i)
     queue.add_producer(
-        budget, start + i * 1ms, [&, i] { resumed.push_back(i); }, start);
+        budget, began + i * 1ms, [&, i] { resumed.push_back(i); }, began);
   queue.add_reader(
-      budget, [&] { reads = true; }, start);
+      budget, [&] { reads = true; }, began);
   queue.poll(queue.next_poll());
   CHECK(resumed.empty());
   CHECK_FALSE(reads);

@@ -33,7 +33,8 @@ std::vector<std::string_view> subcommands_of(const CLI::App& command) {
 std::string in_plain_words(const std::string& text) {
   static const std::array<std::pair<std::regex, const char*>, 5> phrases{
       {{std::regex("Could not convert: (\\S+) = (.*)"), "$1: '$2' is no number"},
-       {std::regex("Value (\\S+) not in range (\\S+) to (\\S+)"), "'$1' is no number from $2 to $3"},
+       {std::regex("Value (\\S+) not in range \\[?(\\S+) (?:to|-) ([^\\s\\]]+)\\]?"),
+        "'$1' is no number from $2 to $3"},
        {std::regex("(\\S+) not in \\{(.*)\\}"), "'$1' is none of $2"},
        {std::regex("^--node is required"), "NODE is required"},
        {std::regex("(\\S+) excludes (\\S+)"), "$1 and $2 exclude each other"}}};

@@ -21,7 +21,8 @@ make_root() {
 }
 
 inside() {
-  unshare --pid --kill-child --mount-proc="$root/proc" chroot "$root" \
+  unshare --pid --kill-child --mount-proc="$root/proc" \
+    sh -c 'mount -t devpts devpts "$0/dev/pts" && exec chroot "$0" "$@"' "$root" \
     env -i HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive ${http_proxy:+"http_proxy=$http_proxy"} "$@"
 }
 

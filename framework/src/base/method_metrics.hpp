@@ -35,7 +35,8 @@ struct method_totals {
 
  private:
   static std::size_t bucket_of(duration one) {
-    const std::size_t lowest = lowest_buckets[std::bit_width(static_cast<std::uint64_t>(one.count()))];
+    const std::size_t lowest =
+        lowest_buckets[static_cast<std::size_t>(std::bit_width(static_cast<std::uint64_t>(one.count())))];
     return lowest + (lowest < bounds.size() && one > bounds[lowest] ? 1 : 0);
   }
   /// By how many bits a time in nanoseconds has: the bucket of the shortest one. Each bound is at least twice

@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <capnp/common.h>
 #include <kj/async-io.h>
 #include <kj/compat/http.h>
 
@@ -37,6 +38,11 @@ kj::AsyncIoContext set_up_loop() {
   struct sigaction before {};
   ::sigaction(SIGPIPE, nullptr, &before);
   auto made = kj::setupAsyncIo();
+#if CAPNP_VERSION >= 1'000'000
+  // This KJ ignores the signal only once, so the program's own KJ event loops would later be killed by it.
+  // Unlike an ignored signal, an empty handler is not inherited.
+  if (before.sa_handler == SIG_DFL) before.sa_handler = [](int) {};
+#endif
   ::sigaction(SIGPIPE, &before, nullptr);
   return made;
 }

@@ -32,8 +32,8 @@ TEST_CASE("missing nacks make a node doubt itself, answers make it trust itself 
   core_fixture s;
   s.meet(6);
   const auto probe = s.next_probe();
-  const auto nobody = [](std::uint64_t) { return false; };
-  s.run(600ms, nobody);
+  const auto never_responds = [](std::uint64_t) { return false; };
+  s.run(600ms, never_responds);
   const auto requests = s.take();
   int nacks = 0;
   for (const auto& one : requests.packets) {
@@ -44,10 +44,10 @@ TEST_CASE("missing nacks make a node doubt itself, answers make it trust itself 
     s.receive(nack);
     s.receive(nack);
   }
-  s.run(500ms, nobody);
+  s.run(500ms, never_responds);
   CHECK(s.node.local_health() == 1);  // of three helpers one said nothing
   CHECK(s.seen(probe.target.node.value) == state::suspect);
-  s.run(60s, nobody);
+  s.run(60s, never_responds);
   CHECK(s.node.local_health() > 3);
   s.merge(2, {about(2, state::alive, 1), about(3, state::alive, 1)});
   s.run(60s);

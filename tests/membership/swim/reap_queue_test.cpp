@@ -43,13 +43,13 @@ TEST_CASE(
   s.add_up_to(4);
   depart(s, 2, state::left);
   depart(s, 3, state::dead);
-  const auto start = s.now;
+  const auto began = s.now;
   const auto forgotten_after = [&](std::uint64_t node) {
     while (s.table.find({node}) != nullptr) {
       s.now = s.gone.next_deadline();
       s.gone.tick(s.at());
     }
-    return s.now - start;
+    return s.now - began;
   };
   CHECK(forgotten_after(2) == 5min);
   CHECK(forgotten_after(3) == 1h);

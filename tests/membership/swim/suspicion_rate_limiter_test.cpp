@@ -12,12 +12,12 @@ using namespace troupe::membership;
 
 TEST_CASE("each accuser has a number of its own, anew in each window") {
   suspicion_rate_limiter limit(2, 1s);
-  const time_point start{};
-  CHECK(limit.admit({1}, start));
-  CHECK(limit.admit({1}, start));
-  CHECK_FALSE(limit.admit({1}, start + 999ms));
-  CHECK(limit.admit({2}, start));
-  CHECK(limit.admit({1}, start + 1s));
+  const time_point began{};
+  CHECK(limit.admit({1}, began));
+  CHECK(limit.admit({1}, began));
+  CHECK_FALSE(limit.admit({1}, began + 999ms));
+  CHECK(limit.admit({2}, began));
+  CHECK(limit.admit({1}, began + 1s));
 }
 
 // --- In a core ------------------------------------------------------------------------------------------
