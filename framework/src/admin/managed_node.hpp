@@ -35,7 +35,7 @@ class managed_node {
   /// Null if the node does not host `service` as virtual actors.
   virtual std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
       std::string_view service) const = 0;
-  /// What the authorization rules say about `principal` calling a method.
+  /// Whether the authorization rules allow `principal` to call a method, and why.
   virtual access_explanation explain_access(std::string_view principal, const std::string& service,
                                             const method_descriptor& method) const = 0;
   /// Appends the counters that belong to no actor. Event loop only.
@@ -46,7 +46,9 @@ class managed_node {
   virtual void ask_to_stop(const std::string& why) = 0;
 
   node_options options;
+  /// The identity, log and runtime that all actors of the node share.
   std::unique_ptr<runtime::node_context> shared;
+  /// The channel through which stubs submit calls to the router. It is not a network port.
   std::shared_ptr<router::channel_impl> port;
   /// The recent log lines of this node's handlers.
   const std::shared_ptr<call_log_buffer> lines_of_calls = std::make_shared<call_log_buffer>();

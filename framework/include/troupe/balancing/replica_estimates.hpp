@@ -36,7 +36,7 @@ class replica_estimates {
   std::uint32_t own_in_flight(replica_index i) const;
   /// R_i: requests there, ours (counted also for the other routers that choose as we do) and others'.
   double load(replica_index i) const;
-  /// K_i: how many it can serve at once, while it is cold or has just refused for overload: fewer.
+  /// K_i: how many requests it can serve at once. Lower during slow start and after an overload rejection.
   double capacity(replica_index i) const;
   /// (R_i + 1) / K_i: requests there, with one more, per request it can serve at once.
   double fullness(replica_index i) const;
@@ -47,7 +47,7 @@ class replica_estimates {
   double cost(replica_index i) const;
   /// What they are compared by.
   cost_scale costs() const;
-  /// rho_i: how much longer it serves a request than a usual replica does; 1 when unknown.
+  /// rho_i: its service time divided by the median of all replicas; 1 if unknown.
   double slowness(replica_index i) const;
   /// p_i: its share of successes.
   double success(replica_index i) const;
@@ -56,17 +56,17 @@ class replica_estimates {
 
   // --- Standing ---
 
-  /// Never answered since it was added.
+  /// True if it has not responded since it was added.
   bool is_unseen(replica_index i) const;
-  /// Never answered, and a call of ours is at work there. One that waits for something else is at work no
-  /// more once the replica has told so.
+  /// True if it has never responded and is executing one of our calls. A call that the replica has reported
+  /// as suspended does not count.
   bool is_unproven(replica_index i) const;
   /// Nothing, or nothing good, is known of it yet.
   bool is_doubtful(replica_index i) const;
-  /// Its very first call, or the one that ends an ejection, may be sent now. A first call that failed, or was
-  /// refused, is followed by none that is free: what it told counts like everybody's.
+  /// True if its first call, or the call that ends an ejection, may be sent now. If the first call fails or
+  /// is rejected, there is no second trial, and the replica is scored like the others.
   bool wants_trial(replica_index i) const;
-  /// Silent, ejected, or probing with its one call under way.
+  /// True if it is silent or ejected, or if its trial call is in flight.
   bool is_barred(replica_index i) const;
 
   // --- Score ---
