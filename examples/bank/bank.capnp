@@ -5,14 +5,14 @@ using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("bank");
 
 interface Account $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.timeout("10s") {
-  open @0 (account :Text $Troupe.affinityKey, cents :UInt32) -> (balance :Int64) $Troupe.safety(idempotent);
+  open @0 (account :Text $Troupe.affinityKey, cents :UInt32) -> (balance :Int64) $Troupe.idempotency(idempotent);
   # The only way for money into the bank. An account that was opened with money stays as it is.
 
   book @1 (account :Text $Troupe.affinityKey, teller :Text, number :UInt64, cents :Int64) -> (booked :Bool)
-      $Troupe.safety(idempotent) $Troupe.allow("node:*");
+      $Troupe.idempotency(idempotent) $Troupe.allow("node:*");
   # Half of a transfer, once for each of a teller's numbers. Not booked where the balance would fall below 0.
 
-  statement @2 (account :Text $Troupe.affinityKey) -> (state :AccountState) $Troupe.safety(readOnly);
+  statement @2 (account :Text $Troupe.affinityKey) -> (state :AccountState) $Troupe.idempotency(readOnly);
 }
 
 struct AccountState {
@@ -31,11 +31,11 @@ struct AccountState {
 interface Teller $Troupe.service("bank.Teller") $Troupe.virtualActor $Troupe.timeout("10s") {
   # Makes one transfer after the other. Each client has its own, by any name.
 
-  transfer @0 (teller :Text $Troupe.affinityKey, order :Order) -> (paid :Bool) $Troupe.safety(idempotent);
+  transfer @0 (teller :Text $Troupe.affinityKey, order :Order) -> (paid :Bool) $Troupe.idempotency(idempotent);
   # Not paid where the money is not there. Once it has begun it is brought to its end, whatever dies; the same order
   # again tells how it has ended.
 
-  audit @1 (teller :Text $Troupe.affinityKey, accounts :List(Text)) -> (sum :Int64) $Troupe.safety(idempotent);
+  audit @1 (teller :Text $Troupe.affinityKey, accounts :List(Text)) -> (sum :Int64) $Troupe.idempotency(idempotent);
   # All that it has booked there, counted between two transfers: 0, if those are all accounts.
 }
 

@@ -13,7 +13,7 @@ int main(int argc, char** argv) {
   return troupe::run(argc, argv, own, [&](troupe::node& node) {
     const auto store = troupe::open_store(place);
     // An auditor must not be shown an old statement.
-    const troupe::hosting how{.actors = {.consistency = troupe::consistency::lease}};
+    const troupe::service_config how{.actors = {.consistency = troupe::consistency::lease}};
     node.host_virtual<account>(how, store);
     node.host_virtual<teller>(how, store, node.client<bank::Account>());
   });

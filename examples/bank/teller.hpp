@@ -24,7 +24,7 @@ class teller final : public bank::TellerService {
       co_return ctx.fail(troupe::code::invalid_argument, "an order is from one account to another");
     co_await finish();
     if (order.getNumber() > state_->getLast().getNumber()) {
-      ctx.remind("finish", {.after = std::chrono::seconds(2)});
+      ctx.set_reminder("finish", {.delay = std::chrono::seconds(2)});
       co_await state_.save([&](State::Builder next) {
         next.setLast(order);
         next.setIsUnderWay(true);
@@ -37,7 +37,7 @@ class teller final : public bank::TellerService {
     results.setPaid(state_->getPaid());
   }
 
-  troupe::task<> reminded(const std::string&) override { return finish(); }
+  troupe::task<> on_reminder(const std::string&) override { return finish(); }
 
   troupe::task<> audit(troupe::context& ctx, AuditParams::Reader params,
                        AuditResults::Builder results) override {
@@ -53,7 +53,7 @@ class teller final : public bank::TellerService {
  private:
   /// What could never be booked must not be begun.
   static bool is_name(capnp::Text::Reader of) {
-    return of.size() > 0 && of.size() <= troupe::actor_key::bytes_max;
+    return of.size() > 0 && of.size() <= troupe::actor_key::max_bytes;
   }
 
   /// Throws where an account does not answer: then the reminder stays.

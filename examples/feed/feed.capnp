@@ -4,7 +4,7 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("feed");
 
-interface Ticker $Troupe.service("feed.Ticker") $Troupe.safety(readOnly) {
+interface Ticker $Troupe.service("feed.Ticker") $Troupe.idempotency(readOnly) {
   watch @0 (symbol :Text, after :UInt64 $Troupe.resumeAfter) -> (ticks :Troupe.Stream(Tick));
   # The ticks behind that number as they come, ten a second; 0: from now on.
   appraise @1 (symbol :Text, lots :Troupe.Stream(Lot)) -> (lots :UInt32, value :Float64);

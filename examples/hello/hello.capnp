@@ -5,6 +5,6 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("hello");
 
 interface Greeter $Troupe.service("hello.Greeter") $Troupe.timeout("500ms") {
-  greet @0 (name :Text) -> (greeting :Text, from :Text) $Troupe.safety(readOnly);
+  greet @0 (name :Text) -> (greeting :Text, from :Text) $Troupe.idempotency(readOnly);
   # Says hello, and who says it.
 }

@@ -27,14 +27,14 @@ metadata:
 spec:
   serviceName: demo-seeds
   replicas: 3
-  minReadySeconds: 5  # above balance.warm_up: a replica takes its share before the next one goes
+  minReadySeconds: 5  # above balancing.slow_start_window: a replica takes its share before the next one goes
   selector:
     matchLabels: {app.kubernetes.io/name: greeter}
   template:
     metadata:
       labels: {app.kubernetes.io/name: greeter, app.kubernetes.io/part-of: demo}
     spec:
-      terminationGracePeriodSeconds: 30  # above drain_limit, after which the program exits by itself
+      terminationGracePeriodSeconds: 30  # above drain_timeout, after which the program exits by itself
       automountServiceAccountToken: false
       securityContext:
         fsGroup: 65534  # root owns the files of a Secret; the node reads them through this group
@@ -48,7 +48,7 @@ spec:
             - --cluster=demo
             - --name=$(POD_NAME)
             - --listen=[$(POD_IP)]:7000  # IPv6 needs the brackets, and IPv4 accepts them
-            - --metrics=[$(POD_IP)]:9100
+            - --metrics-listen=[$(POD_IP)]:9100
             - --join=demo-seeds:7000
             - --log-format=json
           env:
@@ -75,7 +75,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, 'troupe drain "$POD_NAME" --address "[$POD_IP]:7000" --why "its pod ends"']
+                command: [sh, -c, 'troupe drain "$POD_NAME" --address "[$POD_IP]:7000" --reason "its pod ends"']
           resources:
             requests: {cpu: "1", memory: 512Mi}  # the weight; a limit of cpu would stop the node in each 100 ms
             limits: {memory: 1Gi}

@@ -1,4 +1,4 @@
-# The gateway that `troupe up` starts. In production: each node's option metrics, by your service discovery.
+# The gateway that `troupe up` starts. In production: each node's option metrics_listen, by your service discovery.
 global:
   scrape_interval: 5s
 rule_files:

@@ -10,13 +10,13 @@ groups:
       - record: troupe:client_call_duration_seconds:p99_1m
         expr: histogram_quantile(0.99, sum by (service, le) (rate(troupe_client_call_duration_seconds_bucket[1m])))
 
-      - alert: TroupeCallsFail
+      - alert: TroupeHighErrorRate
         expr: troupe:client_failures:ratio1m > 0.01
         for: 1m
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.service }} fail"
           description: "troupe calls and troupe explain {{ $labels.service }} tell why."
-      - alert: TroupeServiceRefuses
+      - alert: TroupeServiceOverloaded
         expr: |
           sum by (service) (rate(troupe_server_requests_total{code="RESOURCE_EXHAUSTED"}[1m]))
             / sum by (service) (rate(troupe_server_requests_total[1m])) > 0.05
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "The event loop of {{ $labels.instance }} is busy for {{ $value | humanizeDuration }} at a time"
           description: "A service on it takes long: hosting.runs_on pool or thread would keep its node responsive."
-      - alert: TroupeCertificateEnds
+      - alert: TroupeCertificateExpiring
         expr: troupe_certificate_seconds_left < 7 * 86400
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"

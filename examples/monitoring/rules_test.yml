@@ -22,7 +22,7 @@ tests:
             value: 0.25
     alert_rule_test:
       - eval_time: 4m
-        alertname: TroupeCallsFail
+        alertname: TroupeHighErrorRate
         exp_alerts:
           - exp_labels: {service: shop.Cart}
             exp_annotations:

@@ -31,13 +31,13 @@ int main(int argc, char** argv) {
   if (argc != 3) return std::fputs("usage: policy_ask ADDRESS:PORT RACK\n", stderr), 2;
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
-    if (const auto used = node.use_policy<policy::Desk>(std::make_unique<own_rack>(argv[2])); !used)
+    if (const auto used = node.set_policy<policy::Desk>(std::make_unique<own_rack>(argv[2])); !used)
       throw troupe::start_error(used.error());
     const auto desk = node.client<policy::Desk>();
     // A router chooses among the replicas that it has a link to: here, all of them from the first question
     // on.
     for (const auto& each : node.members())
-      if (each.name != node.name()) (void)desk.ask().on(each.self.node).wait();
+      if (each.name != node.name()) (void)desk.ask().to_node(each.id.node).wait();
     return ask(desk);
   } catch (const troupe::start_error& problem) {
     return std::fprintf(stderr, "policy_ask: %s\n", problem.what()), 1;

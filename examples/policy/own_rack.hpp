@@ -16,13 +16,13 @@ class own_rack final : public troupe::balancing::policy {
 
   std::string_view name() const override { return "own_rack"; }
 
-  troupe::balancing::preference pick(const troupe::balancing::candidates& among,
-                                     const troupe::balancing::request&,
-                                     troupe::random_source& random) override {
+  troupe::balancing::pick_result pick(const troupe::balancing::candidates& among,
+                                      const troupe::balancing::pick_args&,
+                                      troupe::random_source& random) override {
     near_.clear();
     for (const auto each : among)
-      if (among.facts(each).name.starts_with(prefix_)) near_.push_back(each);
-    return (near_.empty() ? among : among.only(near_)).draw_lowest(random);
+      if (among.info(each).name.starts_with(prefix_)) near_.push_back(each);
+    return (near_.empty() ? among : among.subset(near_)).pick_lowest(random);
   }
 
  private:

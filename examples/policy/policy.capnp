@@ -5,6 +5,6 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("policy");
 
 interface Desk $Troupe.service("policy.Desk") $Troupe.timeout("500ms") {
-  ask @0 () -> (from :Text) $Troupe.safety(readOnly);
+  ask @0 () -> (from :Text) $Troupe.idempotency(readOnly);
   # Who answers.
 }

@@ -1,6 +1,6 @@
 // The service that users ask: sends each query to all shards at once and merges what they find.
 //
-//   search_front --join 127.0.0.1:7000 --of 3
+//   search_front --join 127.0.0.1:7000 --shard-count 3
 //
 // Ranking needs to know how rare a word is in the whole corpus, and a shard knows its own part. So words that
 // were not asked before cost one round more: the shards' statistics are summed, and kept.
@@ -45,7 +45,7 @@ class front final : public search::FrontService {
                                    if (corpus.documents > 0)
                                      search::write_statistics(corpus, to.initCorpus());
                                  })
-                          .within(shard_limit));
+                          .timeout(shard_limit));
     const auto answers = co_await troupe::when_all(std::move(asked));
     const auto answered =
         std::count_if(answers.begin(), answers.end(), [](const auto& each) { return bool(each); });
@@ -90,7 +90,8 @@ class front final : public search::FrontService {
                                   [this](const auto& word) { return known_.holders.contains(word); });
     if (kept) co_return selection(known_, words);
     std::vector<troupe::call<Shard::StatisticsResults>> asked;
-    for (const auto& shard : shards_) asked.push_back(shard.statistics(ctx, text.cStr()).within(shard_limit));
+    for (const auto& shard : shards_)
+      asked.push_back(shard.statistics(ctx, text.cStr()).timeout(shard_limit));
     search::statistics sum;
     bool complete = true;
     for (const auto& told : co_await troupe::when_all(std::move(asked))) {
@@ -145,7 +146,7 @@ class front final : public search::FrontService {
 int main(int argc, char** argv) {
   unsigned shards_of = 0;
   troupe::program_options own("The service that users ask: sends each query to all shards at once.");
-  own.need("of", shards_of, troupe::between(1, 1000), "How many shards there are.");
+  own.add_required("shard_count", shards_of, troupe::between(1, 1000), "How many shards there are.");
   return troupe::run(argc, argv, own, [&](troupe::node& node) {
     std::vector<shard_client> shards;
     for (unsigned i = 0; i < shards_of; ++i)

@@ -36,31 +36,31 @@ struct Statistics {
 
 interface Shard $Troupe.service("search.Shard") $Troupe.timeout("500ms") {
   query @0 (text :Text, limit :UInt16 = 10, corpus :Statistics) -> (hits :List(Hit), matched :UInt32)
-      $Troupe.safety(readOnly);
+      $Troupe.idempotency(readOnly);
   # The best documents of this shard for the words in `text`, best first; `matched` counts all that hold one of
   # them. `limit` is 1 to 100. Without `corpus`, ranks by this shard's own statistics.
 
-  statistics @1 (text :Text) -> (statistics :Statistics) $Troupe.safety(readOnly);
+  statistics @1 (text :Text) -> (statistics :Statistics) $Troupe.idempotency(readOnly);
   # For the words in `text`.
 
   recordClick @2 (path :Text, click :Text) -> (clicks :UInt32);
-  # A user followed a hit. Unsafe: counting it twice would be wrong. `click` names the click where the caller
+  # A user followed a hit. Non-idempotent: counting it twice would be wrong. `click` names the click where the caller
   # has a name for it; else the call's own id does. Answers how often this path was clicked.
 
-  clickReport @3 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.safety(readOnly);
+  clickReport @3 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.idempotency(readOnly);
   # How many clicks were counted, and how many of them more than once (which should be 0): by this replica, or,
   # where it keeps a journal, by all that share the journal, dead ones too.
 }
 
 interface Front $Troupe.service("search.Front") $Troupe.timeout("1s") {
   query @0 (text :Text, limit :UInt16 = 10) -> (hits :List(Hit), matched :UInt32, shards :UInt16,
-      answered :UInt16, partial :Bool) $Troupe.safety(readOnly);
+      answered :UInt16, partial :Bool) $Troupe.idempotency(readOnly);
   # The best documents of the whole corpus. `partial` when a shard did not answer (no replica of it was left):
   # then these are the best of the others. Fails only when no shard answers.
 
   recordClick @1 (path :Text) -> (clicks :UInt32);
-  # Passed on to the shard that holds the document. Unsafe.
+  # Passed on to the shard that holds the document. Non-idempotent.
 
-  clickReport @2 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.safety(readOnly);
+  clickReport @2 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.idempotency(readOnly);
   # The sum over the shards' reports, one replica of each asked.
 }

@@ -1,6 +1,6 @@
 // One replica of one shard: indexes its part of the corpus at start, then answers queries on it.
 //
-//   search_shard --join 127.0.0.1:7000 --shard 0 --of 3 [--corpus FOLDER]... [--journal FOLDER]
+//   search_shard --join 127.0.0.1:7000 --shard 0 --shard-count 3 [--corpus DIR]... [--journal DIR]
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -25,7 +25,7 @@ struct shard_arguments {
   /// Errors are exceptions, naming the option.
   void check() const {
     if (part.number >= part.of)
-      throw std::runtime_error("--shard: with --of " + std::to_string(part.of) + " it is 0 to " +
+      throw std::runtime_error("--shard: with --shard-count " + std::to_string(part.of) + " it is 0 to " +
                                std::to_string(part.of - 1));
     if (!journal.empty() && !std::filesystem::is_directory(journal))
       throw std::runtime_error("--journal: there is no folder " + journal);
@@ -97,8 +97,8 @@ int main(int argc, char** argv) {
   shard_arguments said;
   troupe::program_options own(
       "One replica of one shard: indexes its part of the corpus, answers queries on it.");
-  own.need("shard", said.part.number, troupe::between(0, 999), "Which shard this is.")
-      .need("of", said.part.of, troupe::between(1, 1000), "How many shards there are.")
+  own.add_required("shard", said.part.number, troupe::between(0, 999), "Which shard this is.")
+      .add_required("shard_count", said.part.of, troupe::between(1, 1000), "How many shards there are.")
       .add("corpus", said.corpus, "Folders of texts; without any, the system's documentation.")
       .add("journal", said.journal, "A folder for files of clicks, which survive this process.");
   return troupe::run(argc, argv, own, [&](troupe::node& node) {
@@ -107,6 +107,7 @@ int main(int argc, char** argv) {
     const auto index = std::make_shared<const search::index>(search::read_corpus(said.folders(), said.part));
     std::printf("shard %u of %u: %zu documents\n", said.part.number, said.part.of, index->documents().size());
     std::fflush(stdout);
-    node.host<shard>({.as = "search.Shard." + std::to_string(said.part.number)}, index, said.journal_file());
+    node.host<shard>({.name = "search.Shard." + std::to_string(said.part.number)}, index,
+                     said.journal_file());
   });
 }

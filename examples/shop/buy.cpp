@@ -20,8 +20,8 @@ int complain(const troupe::call_error& problem) {
 void meet_carts(const troupe::node& node) {
   const auto cart = node.client<shop::Cart>();
   for (const auto& member : node.members())
-    for (const auto& served : member.document.services)
-      if (served.name == "shop.Cart") (void)cart.get("").within(100ms).on(member.self.node).wait();
+    for (const auto& served : member.registration.services)
+      if (served.name == "shop.Cart") (void)cart.get("").timeout(100ms).to_node(member.id.node).wait();
 }
 
 int buy(const troupe::client<shop::Cart>& cart, const std::string& user, int items, char** names) {

@@ -24,15 +24,15 @@ inline void write_items(const cart& from, capnp::List<Item>::Builder to) {
 }
 
 /// Whether the other side may have executed the call that failed so. Only these two codes leave it open: the
-/// router gives UNAVAILABLE to an unsafe call whose link broke after sending, and a deadline may end a wait
-/// for an answer. Everything else is the handler's own word, or a refusal.
+/// router gives UNAVAILABLE to a non-idempotent call whose link broke after sending, and a deadline may end a
+/// wait for an answer. Everything else is the handler's own word, or a refusal.
 inline bool may_have_happened(const troupe::call_error& problem) {
   return problem.code == troupe::code::unavailable || problem.code == troupe::code::deadline_exceeded;
 }
 
 /// Still the call's own error: by that this node learns which requests are refused further on.
 inline troupe::call_error prefixed(const char* words, troupe::call_error problem) {
-  problem.text = words + problem.text;
+  problem.message = words + problem.message;
   return problem;
 }
 
@@ -87,7 +87,7 @@ class cart_service : public CartService {
       if (!found)
         co_return ctx.fail(troupe::code::unavailable,
                            "it is not known whether order " + order +
-                               " was paid for; its goods stay reserved: " + paid.error().text);
+                               " was paid for; its goods stay reserved: " + paid.error().message);
     } else if (!paid) {
       co_await give_up(ctx, order, user, bought);
       co_return ctx.fail(prefixed("nothing was paid: ", paid.error()));

@@ -34,7 +34,7 @@ class payment_service : public PaymentService {
     if (!assessed && assessed.error().code == troupe::code::resource_exhausted)
       co_return ctx.fail(assessed.error());
     // Not as UNAVAILABLE, which would leave the cart in doubt whether something was charged.
-    if (!assessed) co_return ctx.fail(troupe::code::aborted, assessed.error().text);
+    if (!assessed) co_return ctx.fail(troupe::code::aborted, assessed.error().message);
     if (!assessed->getAccepted())
       co_return ctx.fail(troupe::code::failed_precondition, "that is too much for one order");
     const auto call = ctx.call_id();

@@ -5,6 +5,6 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("api");
 
 interface Greeter $Troupe.service("starter.Greeter") $Troupe.timeout("2s") {
-  greet @0 (name :Text) -> (greeting :Text) $Troupe.safety(readOnly);
+  greet @0 (name :Text) -> (greeting :Text) $Troupe.idempotency(readOnly);
   # Says hello. It changes nothing, so a call whose replica is lost is repeated at another one.
 }

@@ -11,10 +11,10 @@ using namespace std::chrono_literals;
 int main() {
   const auto verdict = troupe::testing::simulate(100, [](troupe::testing::simulation& in) {
     const auto greeter = in.host<greeter_service>(3);
-    in.disturb({.nodes = {0, 1}});
+    in.start_faults({.nodes = {0, 1}});
     for (int i = 0; i < 20; ++i) {
       in.wait(500ms);
-      const auto reply = greeter.greet("ann").within(5s).wait();
+      const auto reply = greeter.greet("ann").timeout(5s).wait();
       in.check(reply.value().getGreeting() == "Hello, ann!", "ann is greeted");
     }
   });

@@ -131,8 +131,8 @@ function(troupe_limit_test name)
     set(arg_SECONDS 60)
   endif()
   set(seconds ${arg_SECONDS})
-  if(TROUPE_TEST_PATIENCE)  # how many times as long, where it is built to be slow
-    math(EXPR seconds "${arg_SECONDS} * ${TROUPE_TEST_PATIENCE}")
+  if(TROUPE_TEST_TIMEOUT_FACTOR)  # how many times as long, where it is built to be slow
+    math(EXPR seconds "${arg_SECONDS} * ${TROUPE_TEST_TIMEOUT_FACTOR}")
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABEL}" TIMEOUT ${seconds})
 endfunction()

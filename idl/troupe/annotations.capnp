@@ -27,10 +27,10 @@ annotation timeout @0xf4b1ac4fb6a3b2c1 (interface, method) :Text;
 # How long a call may take in all, attempts included, where the caller gives no deadline: a number and
 # a unit, "300ms", "1.5s". A method's goes before its interface's. Default 1s.
 
-enum Safety {
+enum Idempotency {
   # May a call be repeated when it is not known whether it was executed?
 
-  unsafe @0;
+  none @0;
   # No. A call whose answer was lost fails as UNAVAILABLE. This is the default.
 
   idempotent @1;
@@ -40,7 +40,7 @@ enum Safety {
   # Yes: it changes nothing.
 }
 
-annotation safety @0xa3b5c8f1d2e49607 (interface, method) :Safety;
+annotation idempotency @0xa3b5c8f1d2e49607 (interface, method) :Idempotency;
 # A method's goes before its interface's.
 
 annotation affinityKey @0xc7e1f5a90b3d2846 (param, field) :Void;
@@ -54,7 +54,7 @@ annotation hedge @0x8f2d6b1e4c7a9503 (interface, method) :Bool;
 # one a call, for at most 2% of a caller's calls of the service, within its retry budget, and never while more
 # than a quarter of the replicas are overloaded.
 
-annotation backup @0x9c41e7d2b5a06f83 (interface, method) :Bool;
+annotation hedgeOnStall @0x9c41e7d2b5a06f83 (interface, method) :Bool;
 # Whether an attempt of an idempotent or readOnly method that has stalled (several times as slow as 99 of 100)
 # gets a second one beside it, at another replica; true unless said. Say false where executing it costs more than
 # waiting for it: a report over all orders, a call that waits long on purpose. An attempt that is lost, or whose
@@ -73,19 +73,19 @@ annotation criticality @0xe6a4d3c2b1f09785 (interface, method) :Criticality;
 # call that the handler serves, and any other is normal. An overloaded replica runs more critical requests
 # first and sheds less critical ones first.
 
-enum Reentrancy {
+enum CallCycle {
   # What becomes of a call that comes back to a service of which a handler waits for it, as a calls b and b calls a.
 
-  allowed @0;
+  admit @0;
   # It is let in however full the service is: whoever waits for it holds room there until it is answered.
-  queued @1;
+  queue @1;
   # It is let in as any other, or refused.
-  refused @2;
+  reject @2;
   # It is not made: FAILED_PRECONDITION at once, with the way that it took.
 }
 
-annotation reentrancy @0xe90ad4131df3ef30 (interface, method) :Reentrancy;
-# A method's goes before its interface's. Allowed unless said. Whatever is said, no more than 32 handlers wait for one
+annotation onCallCycle @0xe90ad4131df3ef30 (interface, method) :CallCycle;
+# A method's goes before its interface's. The default is `admit`. Whatever is said, no more than 32 handlers wait for one
 # call. Of virtual actors it is about the service: a call that comes back to its own key always waits.
 
 annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
@@ -106,7 +106,7 @@ annotation position @0xbe80c9d9db3ad7e7 (field) :Void;
 annotation resumeAfter @0xd8b263f893015a2f (param) :Void;
 # The stream begins behind the item of this position: `watch (topic :Text, after :UInt64 $Troupe.resumeAfter)`.
 
-annotation idle @0xa95e30c1f7d8b264 (interface, method) :Text;
+annotation streamIdleTimeout @0xa95e30c1f7d8b264 (interface, method) :Text;
 # The longest time between two items of a stream of results, "30s", in whole seconds: one that says nothing for longer is
 # lost, and goes on elsewhere where it can. Without it only the death of its replica ends a stream, however quiet it is.
 

@@ -22,7 +22,7 @@
 # The root of every message is a `Frame`. A receiver checks the length against its limit (64 MiB unless
 # configured) before it allocates, reads with traversal and nesting limits, and closes the link on
 # anything that does not fit. The side that connected sends `hello` first; the other answers `welcome`
-# or `refusal`. After that the connecting side sends requests, cancels, credits, pings, load queries and a sync's
+# or `rejection`. After that the connecting side sends requests, cancels, credits, pings, load queries and a sync's
 # messages; the accepting side sends replies, items, pongs, load answers, a sync's answers and one `goAway` before it
 # stops. What not every release understands goes only over links whose two sides both named it (`Feature`).
 
@@ -40,19 +40,19 @@ enum Feature {
   # add one.
 
   loadQueries @0;
-  # `loadQuery` and `loadAnswer`.
+  # `loadQuery` and `loadResponse`.
 
-  bouncing @1;
-  # `Request.bounceAt` and `Failure.bounced`. On a link without it `bounceAt` is 0, and taken for 0.
+  redirects @1;
+  # `Request.redirectThreshold` and `Failure.redirected`. On a link without it `redirectThreshold` is 0, and taken for 0.
 
-  presence @2;
+  syncPings @2;
   # A sync's channel may begin with a ping (`SyncKind` of gossip.capnp) instead of a sync.
 
   chunks @3;
   # Requests and replies may come in chunks.
 
   streams @4;
-  # `Reply.opens`, `item` and `credit`. Only beside `chunks`.
+  # `Reply.opensStream`, `item` and `credit`. Only beside `chunks`.
 
   impersonation @5;
   # `Request.onBehalfOf`. A gateway's calls are never sent without it, because the receiver would authorize the
@@ -63,7 +63,7 @@ struct Frame {
   union {
     hello @0 :Hello;
     welcome @1 :Welcome;
-    refusal @2 :Refusal;
+    rejection @2 :Rejection;
     request @3 :Request;
     reply @4 :Reply;
     cancel @5 :UInt64;
@@ -79,7 +79,7 @@ struct Frame {
     loadQuery @10 :LoadQuery;
     # How busy is it there? From the connecting side, which asks so of replicas that it has not called lately:
     # about one question for every two calls that it makes.
-    loadAnswer @11 :LoadAnswer;
+    loadResponse @11 :LoadResponse;
     # One for each `loadQuery`, at once, however long the service's own queue is.
     item @12 :Item;
     # Of a stream that a reply has opened.
@@ -103,7 +103,7 @@ struct Hello {
   name @3 :Text;
   # At most 64 bytes.
   features @4 :List(Feature);
-  # Absent, which is not the same as empty: loadQueries, bouncing and presence. Releases of version 2 from before
+  # Absent, which is not the same as empty: loadQueries, redirects and syncPings. Releases of version 2 from before
   # there was this list speak those.
 }
 
@@ -118,10 +118,10 @@ struct Welcome {
   # For who came without a name. Empty of releases that did not say it.
 }
 
-struct Refusal {
+struct Rejection {
   code @0 :UInt16;
   # gRPC's numbers, as everywhere.
-  text @1 :Text;
+  message @1 :Text;
 }
 
 struct Request {
@@ -144,34 +144,34 @@ struct Request {
   trace @8 :Trace;
   metadata @9 :List(Entry);
   params @10 :AnyPointer;
-  bounceAt @11 :UInt32;
+  redirectThreshold @11 :UInt32;
   # With so many requests of the service under way there, or more, some of them waiting for their turn, it is not
-  # let in but goes back at once (`Failure.bounced`): its caller knows of a replica that is the better one then.
+  # let in but goes back at once (`Failure.redirected`): its caller knows of a replica that is the better one then.
   # 0: it is let in.
   sentMicros @12 :UInt32;
   # When it was sent, by the sender's own clock, modulo 2^32: how far apart two requests of a link are. A server
   # that was busy reads many at once, and knows by it how old each is. 0: the release does not tell.
-  firstCaller @13 :Text;
+  originIdentity @13 :Text;
   # Of a call that a handler makes: who began the chain of calls, "spiffe://shop/client/ann", as far as its node
   # knows. Counts from nodes, and not from clients.
   streamCredit @14 :UInt32;
   # What a stream of results begins with, in bytes (see `Credit`). 0: 256 KiB.
   chain @15 :Text;
   # The services whose handlers wait for this call, the outermost first, with blanks between: "shop.Front shop.Cart".
-  ageMicros @16 :UInt32;
+  chainAgeMicros @16 :UInt32;
   # How long ago the outermost call of the chain was made, when this left. More than 71 min counts as that.
-  comesBack @17 :Bool;
+  admitCycle @17 :Bool;
   # A handler of this very service waits for it, and the method lets it in however full the service is.
-  origin @18 :UInt16;
+  originHash @18 :UInt16;
   # Whose the outermost call of the chain is, and of which method, as a number that others seldom have: a surge of some
   # is refused at their cost. 0: this is the outermost, and the replica takes a number for it.
   onBehalfOf @19 :Text;
   # The principal that a gateway has authenticated: "client:NAME", "operator:NAME" or "anonymous". The receiver checks
   # that the sender may impersonate it, and then applies its rules to this principal. Empty: the sender calls for itself.
-  level @20 :UInt8;
+  sheddingPriority @20 :UInt8;
   # The load shedding level, 1 to 255, that was assigned to a call from outside the cluster. 0: it follows from the trace id.
-  # If the sender has a client or operator certificate, the receiver ignores this field, `chain`, `ageMicros`, `comesBack`
-  # and `origin`, and limits `criticality` to what the method declares.
+  # If the sender has a client or operator certificate, the receiver ignores this field, `chain`, `chainAgeMicros`, `admitCycle`
+  # and `originHash`, and limits `criticality` to what the method declares.
 }
 
 struct Trace {
@@ -194,7 +194,7 @@ struct Reply {
     results @2 :AnyPointer;
     failure @3 :Failure;
   }
-  opens @4 :Bool;
+  opensStream @4 :Bool;
   # The results are the head of a stream. Its items follow, in their order, and behind them another reply of the same
   # attempt: the stream's end, or why it broke. `cancel` ends it early. Of a method that only takes a stream the results
   # are in that last reply.
@@ -228,19 +228,19 @@ struct Failure {
   code @0 :UInt16;
   executed @1 :Bool;
   # False: the request was refused before any of the service's code saw it, so it may go elsewhere.
-  text @2 :Text;
+  message @2 :Text;
   noRetry @3 :Bool;
   # Of a refusal for overload (RESOURCE_EXHAUSTED, not executed): this attempt was already a retry, so the
   # other replicas are probably just as busy. Of an executed request: its handler
   # passes on such an answer.
-  bounced @4 :Bool;
-  # Of a request that was not executed: it met as many others as its `bounceAt` says.
+  redirected @4 :Bool;
+  # Of a request that was not executed: it met as many others as its `redirectThreshold` says.
   abandoned @5 :Bool;
   # Of a request that was begun: its handler was ended before it said anything, as if the connection had been lost.
   # `executed` is set as well, for releases that do not know this.
   owner @6 :UInt64;
   # "Moved": of a request for a virtual actor that was not executed, the node whose key it is. It may be the one that
-  # answers, in a moment. `bounced` is set as well.
+  # answers, in a moment. `redirected` is set as well.
 }
 
 struct LoadQuery {
@@ -249,7 +249,7 @@ struct LoadQuery {
   # idle replica. So an answer may never come, and nobody should wait for it.
 }
 
-struct LoadAnswer {
+struct LoadResponse {
   service @0 :Text;
   load @1 :Load;
 }
@@ -271,16 +271,16 @@ struct Load {
   draining @5 :Bool;
   overloaded @6 :Bool;
   # It refuses, or is about to.
-  yours @7 :UInt32;
+  connectionInFlight @7 :UInt32;
   # Of `inFlight`, those that came by this very link.
   serviceAgeMicros @8 :UInt32;
   # How old the evidence for `serviceMicros` is: an idle service learns nothing new.
   suspended @9 :UInt32;
   # Of `inFlight`, those that have begun and await something else than a worker.
 
-  waitedMicros @10 :UInt32;
-  workedMicros @11 :UInt32;
-  awaitedMicros @12 :UInt32;
+  requestQueueMicros @10 :UInt32;
+  requestExecutionMicros @11 :UInt32;
+  requestSuspendedMicros @12 :UInt32;
   # Of the request that is answered: its wait for the first turn, its turns, and what its handler awaited between
   # them. Together the time that it spent there, so that the rest of its round trip was the way. All 0: it was not
   # executed, or the release does not tell.

@@ -1,6 +1,6 @@
 @0xe1b7c6a2f0d94c3b;
 # What a gateway answers by Cap'n Proto's own RPC, to its standard clients in any language: the bootstrap capability
-# of its port (option gateway.rpc).
+# of its port (option gateway.rpc_listen).
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::gateway::idl");

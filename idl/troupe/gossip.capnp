@@ -110,7 +110,7 @@ struct Update {
   port @5 :UInt16;
   addressHigh @6 :UInt64;
   addressLow @7 :UInt64;
-  accuser @8 :UInt64;
+  reporter @8 :UInt64;
   # suspect, dead: the node that says so. Otherwise 0.
 
   registrationVersion @9 :UInt64;
@@ -120,15 +120,15 @@ struct Update {
   name @10 :Text;
   # 1 to 64 bytes, unique in the cluster.
 
-  document @11 :Registration;
+  registration @11 :Registration;
 
   workerLag @12 :UInt8;
   # How far the node's own dispatcher lags: 0, it keeps up, to 3. Raises its incarnation when it changes.
 
-  accuserHealth @13 :UInt8;
+  reporterHealth @13 :UInt8;
   # suspect, dead: how unwell the accuser was when it said so; 0 is healthy. Others give less on its word.
 
-  lossy @14 :List(UInt64);
+  lossyPeers @14 :List(UInt64);
   # Nodes that this one sees packets lost to or from, ascending, at most 8. Raises its incarnation when it
   # changes. A node that several others list is degraded: it gets less work, and keeps its place.
 }
@@ -173,18 +173,18 @@ struct Sync {
   # One message of a sync, on a stream between two nodes: they find out where their views differ and tell each
   # other only that. At most 256 KiB. The initiator begins, and then each side answers each message with
   # exactly one, until one neither asks for an answer nor promises more. An `open` asks for an answer, and so
-  # does a turn with `sums`, `covered`, `digests`, `wants`, `facts` or `more`.
+  # does a turn with `sums`, `covered`, `digests`, `wants`, `updates` or `more`.
   #
   # Members are in 2^level ranges by the highest `level` bits of mix(node), mix as for Packet's digest. The
   # settled sum of a range is the sum that Packet's digest is, over the range's members.
   #
   # Answers: to `sums`, finer sums of the ranges whose own sum is another, or the digests of one's members in
-  # them; to `digests`, the facts that the other side lacks, and `wants`; to `wants`, those facts; to `facts`,
+  # them; to `digests`, the facts that the other side lacks, and `wants`; to `wants`, those facts; to `updates`,
   # what the receiver knows better.
 
   protocol @0 :UInt16;
   kind @1 :SyncKind;
-  # open: the first message. turn: any later one. busy: instead of the first turn: ask one of `others`, this
+  # open: the first message. turn: any later one. busy: instead of the first turn: ask one of `alternatives`, this
   # node is busy with other syncs. ping: instead of open, from whoever cannot reach `target` by packets;
   # answered by pong, if this is `target`.
 
@@ -215,10 +215,10 @@ struct Sync {
   # Ranges of `coveredLevel`, ascending: all members that the sender knows in them are among `digests`.
   digests @16 :List(Digest);
   wants @17 :List(Want);
-  facts @18 :List(Update);
+  updates @18 :List(Update);
   tombstones @19 :List(Digest);
   # Who is dead or has left, where the receiver knows the rest, or need not know it.
-  others @20 :List(Address);
+  alternatives @20 :List(Address);
   # busy only; at most 8.
 }
 

@@ -12,7 +12,7 @@ struct Recording {
   format @0 :UInt64;
   # The id of this struct.
   service @1 :Text;
-  oneIn @2 :UInt32;
+  sampleOneIn @2 :UInt32;
   # Of so many calls one was recorded.
   replicas @3 :List(Text);
   # The names of the nodes.
@@ -40,10 +40,10 @@ struct RecordedCall {
 
   arrivedNanos @7 :UInt64;
   # Since its node began to record.
-  allowedNanos @8 :UInt64;
+  timeoutNanos @8 :UInt64;
   # From then to its deadline.
-  workedNanos @9 :UInt64;
-  awaitedNanos @10 :UInt64;
+  executionNanos @9 :UInt64;
+  suspendedNanos @10 :UInt64;
   # Its handler's first and last turn, and the time between them.
 
   workers @11 :UInt16;

@@ -19,9 +19,9 @@ struct Actor {
   struct Reminder {
     name @0 :Text;
     due @1 :UInt64;
-    every @2 :UInt64;
+    period @2 :UInt64;
     # 0: once.
-    missed @3 :UInt8;
+    missedPolicy @3 :UInt8;
     # Of those that were missed, 0: one fires; 1: each; 2: none.
   }
 }
@@ -31,22 +31,22 @@ struct Directory {
   # framework/src/virtual_actors/sharding/directory.hpp.
 
   replicas @0 :List(Replica);
-  shards @1 :List(Holding);
+  shards @1 :List(ShardAssignment);
   cluster @2 :Text;
 
   struct Replica {
     node @0 :UInt64;
     epoch @1 :UInt64;
-    life @2 :UInt64;
+    generation @2 :UInt64;
     name @3 :Text;
     weight @4 :UInt32;
     lease @5 :UInt32;
   }
 
-  struct Holding {
-    holder @0 :UInt64;
-    former @1 :UInt64;
+  struct ShardAssignment {
+    owner @0 :UInt64;
+    previousOwner @1 :UInt64;
     term @2 :UInt64;
-    unexpired @3 :UInt32;
+    leaseRemaining @3 :UInt32;
   }
 }

@@ -98,7 +98,7 @@ TEST_CASE("every rejection because of load is RESOURCE_EXHAUSTED, and its text n
 }
 
 TEST_CASE("the in-flight limit keeps room for more critical requests") {
-  node_fixture node({.in_flight_max = 100});
+  node_fixture node({.max_in_flight = 100});
   CHECK(node.fill_with({.criticality = criticality::sheddable}) == 70);
   CHECK_FALSE(node.service.report({}, 0).has(load_flag::overloaded));
   CHECK(node.fill_with({}) == 90);
@@ -107,8 +107,8 @@ TEST_CASE("the in-flight limit keeps room for more critical requests") {
   CHECK(node.fill_with({.criticality = criticality::critical}) == 100);
   CHECK(node.fill_with({.is_reentrant = true}) == 200);
 
-  CHECK(node_fixture({.in_flight_max = 1}).fill_with({.criticality = criticality::sheddable}) == 1);
-  CHECK(node_fixture({.in_flight_max = 100, .priority_shedding = false}).fill_with({}) == 100);
+  CHECK(node_fixture({.max_in_flight = 1}).fill_with({.criticality = criticality::sheddable}) == 1);
+  CHECK(node_fixture({.max_in_flight = 100, .priority_shedding = false}).fill_with({}) == 100);
 }
 
 TEST_CASE("the memory limit covers all services of the node") {
@@ -136,7 +136,7 @@ TEST_CASE("a request bounces if it meets as many others as its caller specified,
     node.started = {3, 0};
     CHECK(node.admit({.bounce_at = 4}).action == action::bounce);
     CHECK(node.service.in_flight() == 4);
-    CHECK(node.service.counters().bounced == 1);
+    CHECK(node.service.counters().redirected == 1);
   }
   SUBCASE("suspended requests do not count") {
     node.started = {3, 1};
@@ -144,7 +144,7 @@ TEST_CASE("a request bounces if it meets as many others as its caller specified,
     CHECK(node.admit({.bounce_at = 4}).action == action::bounce);
   }
   SUBCASE("a full service bounces it too") {
-    node_fixture full({.in_flight_max = 1});
+    node_fixture full({.max_in_flight = 1});
     CHECK(full.admit().action == action::admit);
     CHECK(full.admit({.bounce_at = 1}).action == action::bounce);
     CHECK(full.reason_for() == reject_reason::in_flight_limit);
@@ -190,7 +190,7 @@ TEST_CASE("the load report shows the service's load, and whether the node drains
   CHECK(load.in_flight == 3);
   CHECK(load.suspended == 1);
   CHECK(load.yours == 2);
-  CHECK(load.limit == options{}.in_flight_max);
+  CHECK(load.limit == options{}.max_in_flight);
   CHECK(load.workers == 1);
   CHECK(load.queue_delay == 2ms);
   CHECK(load.service_time == 30ms);

@@ -88,7 +88,7 @@ class worker {
 
   void push(std::uint32_t id) {
     auto& arrival = calls[id];
-    arrival.level = static_cast<float>(random_.unit());
+    arrival.level = static_cast<float>(random_.uniform());
     queue_.push({.id = id,
                  .criticality = arrival.criticality,
                  .flow = arrival.flow,

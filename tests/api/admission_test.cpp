@@ -18,7 +18,7 @@ TEST_CASE("what a service does not admit is executed elsewhere, and only there")
   node small(lab::options_of("small"));
   node large(lab::options_of("large", {lab::address_of(small)}));
   node caller(lab::options_of("caller", {lab::address_of(small)}));
-  lab::host_bench(small, told, {.in_flight_max = 1});
+  lab::host_bench(small, told, {.max_in_flight = 1});
   lab::host_bench(large, told);
   REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 2; }));
   const auto bench = caller.client<lab::Bench>();
@@ -43,11 +43,11 @@ TEST_CASE("what a service does not admit is executed elsewhere, and only there")
 }
 
 TEST_CASE("an overloaded service says so when there is nobody else, without having executed anything") {
-  const duo both({.in_flight_max = 1});
+  const duo both({.max_in_flight = 1});
   std::promise<bool> first;
   both.bench.hold().then([&](auto reply) { first.set_value(static_cast<bool>(reply)); });
   REQUIRE(eventually([&] { return both.told->executed == 1; }));
-  const auto second = both.bench.hold().within(1s).wait();
+  const auto second = both.bench.hold().timeout(1s).wait();
   REQUIRE_FALSE(second);
   CHECK(second.error().explain().find("overloaded") != std::string::npos);
   CHECK(both.told->executed == 1);
@@ -60,7 +60,7 @@ TEST_CASE("a request that runs out of time in the queue is not executed") {
   std::promise<void> unblocked;
   both.bench.block(800).then([&](auto) { unblocked.set_value(); });
   REQUIRE(eventually([&] { return both.told->inside == 1; }));
-  const auto late = both.bench.about("").within(50ms).wait();
+  const auto late = both.bench.about("").timeout(50ms).wait();
   REQUIRE_FALSE(late);
   CHECK(late.error().code == code::deadline_exceeded);
   unblocked.get_future().wait();
@@ -79,11 +79,12 @@ TEST_CASE("a call made in a handler is as critical as the one that it serves, un
   CHECK(seen(both.bench.major("ask").wait()) == "critical");
   CHECK(seen(both.bench.minor("insist").wait()) == "critical");
   CHECK(seen(both.server.client<lab::Aide>().about(0).wait()) == "normal");
-  CHECK(seen(both.server.client<lab::Aide>().about(0).as(criticality::sheddable).wait()) == "sheddable");
+  CHECK(seen(both.server.client<lab::Aide>().about(0).criticality(criticality::sheddable).wait()) ==
+        "sheddable");
 }
 
 TEST_CASE("a service that fills up turns away the sheddable first, the critical last") {
-  const duo both({.in_flight_max = 10});
+  const duo both({.max_in_flight = 10});
   std::atomic<int> back{0};
   const auto ended = [&](const auto&) { ++back; };
   const auto refused = [](const auto& reply) {
@@ -95,11 +96,11 @@ TEST_CASE("a service that fills up turns away the sheddable first, the critical 
     return eventually([&] { return counts_of(both.server).in_flight == static_cast<unsigned>(count); });
   };
   REQUIRE(filled_to(7, [&] { return both.bench.minor("hold"); }));
-  CHECK(refused(both.bench.minor("hold").within(2s).wait()));
+  CHECK(refused(both.bench.minor("hold").timeout(2s).wait()));
   REQUIRE(filled_to(9, [&] { return both.bench.hold(); }));
-  CHECK(refused(both.bench.hold().within(2s).wait()));
+  CHECK(refused(both.bench.hold().timeout(2s).wait()));
   REQUIRE(filled_to(10, [&] { return both.bench.major("hold"); }));
-  CHECK(refused(both.bench.major("hold").within(2s).wait()));
+  CHECK(refused(both.bench.major("hold").timeout(2s).wait()));
   CHECK(both.told->executed == 10);
   both.told->release = true;
   CHECK(eventually([&] { return back == 10; }));
@@ -134,7 +135,7 @@ TEST_CASE("a cancelled request that still waits is not executed") {
   std::atomic<int> back{0};
   both.bench.block(lab::bench::until_released).then([&](const auto&) { ++back; });
   REQUIRE(eventually([&] { return both.told->inside == 1; }));
-  for (int i = 0; i < 5; ++i) both.bench.echo("x").within(20ms).then([&](const auto&) { ++back; });
+  for (int i = 0; i < 5; ++i) both.bench.echo("x").timeout(20ms).then([&](const auto&) { ++back; });
   REQUIRE(eventually([&] { return back == 5; }));
   both.told->release = true;
   REQUIRE(eventually([&] { return back == 6; }));

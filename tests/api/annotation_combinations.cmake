@@ -2,12 +2,12 @@
 # The methods share their parameter and result structs, which keeps the compilation short.
 function(write_annotation_combinations file)
   # Method traitsN has the annotations whose bits are set in N. interface_test.cpp uses the same bits.
-  set(traits "safety(idempotent)" "hedge(true)" "backup(false)" "criticality(critical)" "reentrancy(refused)"
-    "timeout(\"5s\")" "idle(\"30s\")")
+  set(traits "idempotency(idempotent)" "hedge(true)" "hedgeOnStall(false)" "criticality(critical)" "onCallCycle(reject)"
+    "timeout(\"5s\")" "streamIdleTimeout(\"30s\")")
   set(trait_methods "")
   set(ordinal 0)
   foreach(bits RANGE 127)
-    # A hedged method must be safe to retry, and must allow backup attempts.
+    # A hedged method must be safe to retry, and must allow hedgeOnStall attempts.
     math(EXPR hedging "${bits} & 7")
     if(hedging EQUAL 2 OR hedging GREATER 5)
       continue()

@@ -36,8 +36,8 @@ class ringing final : public ring::RingService {
   static task<> step(context& ctx, std::uint32_t left, Results results, Ask ask) {
     co_await ctx.sleep(2ms);
     if (left == 0) {
-      results.setChain(std::string(ctx.chain()));
-      results.setAgeMicros(static_cast<std::int64_t>(to_micros(ctx.age())));
+      results.setChain(std::string(ctx.call_chain()));
+      results.setAgeMicros(static_cast<std::int64_t>(to_micros(ctx.chain_age())));
       co_return;
     }
     auto asked = ask(left - 1);
@@ -53,8 +53,8 @@ class ringing final : public ring::RingService {
 /// Room for one request.
 struct small_ring {
   small_ring() {
-    served.host<ringing>({.in_flight_max = 1}, served.client<ring::Ring>());
-    served.ready();
+    served.host<ringing>({.max_in_flight = 1}, served.client<ring::Ring>());
+    served.mark_ready();
   }
   node served{lab::options_of("ring")};
   client<ring::Ring> rings = served.client<ring::Ring>();
@@ -67,9 +67,9 @@ TEST_CASE_FIXTURE(small_ring, "a call that comes back is let in where its own ch
   REQUIRE(told);
   CHECK(told->getChain() == "ring.Ring");
   CHECK(told->getAgeMicros() >= 4000);  // since the first of them was asked
-  const auto queued = rings.wait(1).within(2s).wait();
+  const auto queued = rings.wait(1).timeout(2s).wait();
   REQUIRE_FALSE(queued);
-  CHECK(queued.error().text.find("overloaded") != std::string::npos);
+  CHECK(queued.error().message.find("overloaded") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(small_ring, "a service tells who asks it") {
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(small_ring, "a service tells who asks it") {
   std::map<std::string, std::uint64_t> askers;
   for (const auto service : told->getServices())
     if (service.getName() == "ring.Ring")
-      for (const auto one : service.getAskers()) askers[one.getService().cStr()] = one.getEnded();
+      for (const auto one : service.getCallers()) askers[one.getService().cStr()] = one.getCompleted();
   CHECK(askers == std::map<std::string, std::uint64_t>{{"", 1}, {"ring.Ring", 1}});
 }
 
@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(small_ring,
   const auto told = rings.once(1).wait();
   REQUIRE_FALSE(told);
   CHECK(told.error().code == code::failed_precondition);
-  CHECK(told.error().text.find("ring.Ring -> ring.Ring") != std::string::npos);
+  CHECK(told.error().message.find("ring.Ring -> ring.Ring") != std::string::npos);
 }
 
 TEST_CASE("a call that goes in circles ends, long before its time is up") {
@@ -98,7 +98,7 @@ TEST_CASE("a call that goes in circles ends, long before its time is up") {
   const auto told = served.client<ring::Ring>().go(1'000'000).wait();
   REQUIRE_FALSE(told);
   CHECK(told.error().code == code::failed_precondition);
-  CHECK(told.error().text.find("goes in circles, as 32 handlers wait for it") != std::string::npos);
+  CHECK(told.error().message.find("goes in circles, as 32 handlers wait for it") != std::string::npos);
 }
 
 namespace {
@@ -132,13 +132,13 @@ struct long_branch {
 
   long_branch() {
     served.host<steps>({}, rings, this);
-    served.ready();
+    served.mark_ready();
   }
   /// Once so many handlers have begun.
   template <class Call>
   void withdraw(Call made, int handlers) {
     std::atomic<bool> is_over = false;
-    std::optional pending(std::move(made).begin([&](const auto&) { is_over = true; }));
+    std::optional pending(std::move(made).start([&](const auto&) { is_over = true; }));
     REQUIRE(lab::eventually([&] { return begun == handlers; }));
     pending.reset();
     REQUIRE(lab::eventually([&] { return is_over.load(); }));

@@ -19,7 +19,7 @@ using namespace troupe;
 
 /// One node that serves, one that calls, and an aide on the caller's.
 struct duo {
-  explicit duo(const hosting& how = {}, node_options serving = lab::options_of("server"))
+  explicit duo(const service_config& how = {}, node_options serving = lab::options_of("server"))
       : server(std::move(serving)), caller(lab::options_of("caller", {lab::address_of(server)})) {
     lab::host_bench(server, told, how);
     caller.host<lab::aide>({.runs_on = placement::event_loop}, caller.name());
@@ -47,11 +47,11 @@ struct service_counts {
 };
 
 inline service_counts counts_of(const node& of) {
-  const auto reply = of.client<admin::Admin>().services().on(of.self().node).wait();
+  const auto reply = of.client<admin::Admin>().services().to_node(of.self().node).wait();
   REQUIRE(reply);
   for (const auto each : reply->getServices())
     if (each.getName() == "lab.Bench")
-      return {each.getRequests(), each.getRefused(),  each.getExpired(),
+      return {each.getRequests(), each.getRejected(), each.getExpired(),
               each.getFailed(),   each.getRestarts(), each.getInFlight()};
   FAIL("the node does not serve it");
   return {};

@@ -68,7 +68,8 @@ TEST_CASE("more than a link takes at once waits its turn") {
 
 TEST_CASE("a handler is told who calls, with what, for how long, and in which trace") {
   const duo both;
-  const auto reply = both.bench.about("tenant").with("other", "no").with("tenant", "acme").within(5s).wait();
+  const auto reply =
+      both.bench.about("tenant").metadata("other", "no").metadata("tenant", "acme").timeout(5s).wait();
   REQUIRE(reply);
   const auto facts = reply->getFacts();
   CHECK(facts.getCaller() == "caller");
@@ -87,7 +88,7 @@ TEST_CASE("a handler is told who calls, with what, for how long, and in which tr
 
 TEST_CASE("a call made in a handler inherits deadline and trace") {
   const duo both;
-  const auto reply = both.bench.relay("facts").within(4s).wait();
+  const auto reply = both.bench.relay("facts").timeout(4s).wait();
   REQUIRE(reply);
   CHECK(reply->getFacts().getCaller() == "server");
   CHECK(reply->getFacts().getNode() == "caller");
@@ -100,7 +101,7 @@ TEST_CASE("a call made in a handler inherits deadline and trace") {
 
   // The inner call would take a minute: it ends with the outer one's time.
   const auto began = std::chrono::steady_clock::now();
-  const auto slow = both.bench.relay("slow").within(300ms).wait();
+  const auto slow = both.bench.relay("slow").timeout(300ms).wait();
   REQUIRE_FALSE(slow);
   CHECK(slow.error().code == code::deadline_exceeded);
   CHECK(std::chrono::steady_clock::now() - began < 10s);
@@ -134,22 +135,22 @@ TEST_CASE("whatever a handler throws becomes the caller's error, and the service
   const duo both;
   const auto thrown = failure_of(both, "exception");
   CHECK(thrown.code == code::internal);
-  CHECK(thrown.text.find("out of paper") != std::string::npos);
+  CHECK(thrown.message.find("out of paper") != std::string::npos);
   CHECK(thrown.target == "lab.Bench.fail");
   REQUIRE(thrown.attempts.size() == 1);
   CHECK(thrown.attempts[0].node == "server");
   CHECK(failure_of(both, "something").code == code::internal);
   const auto application = failure_of(both, "application");
   CHECK(application.code == code::not_found);
-  CHECK(application.text == "no such cart");
+  CHECK(application.message == "no such cart");
   const auto message = failure_of(both, "kj");
   CHECK(message.code == code::internal);
-  CHECK(message.text.find("a message of the handler's own") != std::string::npos);
+  CHECK(message.message.find("a message of the handler's own") != std::string::npos);
   CHECK(failure_of(both, "results").code == code::internal);
   CHECK(failure_of(both, "suspended").code == code::aborted);
   const auto said = failure_of(both, "ctx.fail");
   CHECK(said.code == code::out_of_range);
-  CHECK(said.text == "beyond the shelf");
+  CHECK(said.message == "beyond the shelf");
   // Each was executed once: what a handler answered is never repeated, read-only or not.
   CHECK(both.told->executed == 7);
   CHECK(both.bench.missing().wait().error().code == code::unimplemented);
@@ -168,7 +169,7 @@ TEST_CASE("a call that nobody needs any more is withdrawn, and its handler learn
   const duo both;
   std::promise<code> ended;
   {
-    const auto asked = both.bench.hold().begin(
+    const auto asked = both.bench.hold().start(
         [&](const auto& reply) { ended.set_value(reply ? code::ok : reply.error().code); });
     CHECK(eventually([&] { return both.told->executed == 1; }));
   }
@@ -178,10 +179,10 @@ TEST_CASE("a call that nobody needs any more is withdrawn, and its handler learn
 
 TEST_CASE("a caller that gives up is seen by the handler") {
   const duo both;
-  const auto reply = both.bench.hold().within(100ms).wait();
+  const auto reply = both.bench.hold().timeout(100ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
-  CHECK(reply.error().took >= 100ms);
+  CHECK(reply.error().elapsed >= 100ms);
   CHECK(eventually([&] { return both.told->cancelled == 1; }));
   // So is one whose connection is gone.
   std::promise<void> back;
@@ -194,7 +195,8 @@ TEST_CASE("a caller that gives up is seen by the handler") {
 
 TEST_CASE("a caller in the same process that gives up is seen by the handler, too") {
   const duo both;
-  const auto reply = both.server.client<lab::Bench>().hold().on(both.server.self().node).within(100ms).wait();
+  const auto reply =
+      both.server.client<lab::Bench>().hold().to_node(both.server.self().node).timeout(100ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
   CHECK(eventually([&] { return both.told->cancelled == 1; }));
@@ -220,7 +222,7 @@ TEST_CASE("a handler that blocks its own thread keeps nobody else waiting") {
   REQUIRE(eventually([&] { return both.told->inside == 1; }));
   // The node's own admin service, on its event loop, answers meanwhile.
   for (int i = 0; i < 20; ++i)
-    REQUIRE(both.caller.client<admin::Admin>().node().on(both.server.self().node).wait());
+    REQUIRE(both.caller.client<admin::Admin>().node().to_node(both.server.self().node).wait());
   CHECK(both.told->inside == 1);
   CHECK(unblocked.get_future().get());
 }
@@ -265,7 +267,7 @@ TEST_CASE("continuations run, in the actor and outside of actors, also where the
 
 TEST_CASE("who calls again at once, whatever became of the last call, leaves others their turn") {
   auto options = lab::options_of("caller");
-  options.links.frames.words_max = 1u << 16;
+  options.connections.frames.max_message_size = 512u << 10;
   node server(lab::options_of("server"));
   lab::host_bench(server, std::make_shared<lab::notes>());
   options.join = {lab::address_of(server)};
@@ -282,7 +284,7 @@ TEST_CASE("who calls again at once, whatever became of the last call, leaves oth
   };
   insist();
   for (int i = 0; i < 100; ++i)
-    CHECK(bench.bulk([](auto params) { params.initData(1u << 18); }).within(5s).wait());
+    CHECK(bench.bulk([](auto params) { params.initData(1u << 18); }).timeout(5s).wait());
   enough = true;
   over.get_future().wait();
   CHECK(refused > 100);
@@ -293,7 +295,7 @@ TEST_CASE("a service whose actor dies is started again, and its callers get an a
   const auto last = both.bench.relay("die").wait();
   REQUIRE_FALSE(last);
   CHECK(last.error().code == code::internal);
-  CHECK(last.error().text.find("died before it answered") != std::string::npos);
+  CHECK(last.error().message.find("died before it answered") != std::string::npos);
   CHECK(eventually([&] { return both.told->destroyed == 1; }));
   // Refused unexecuted until it is back, which takes 100 ms.
   CHECK(eventually([&] { return static_cast<bool>(both.bench.echo("again").wait()); }));
@@ -302,12 +304,12 @@ TEST_CASE("a service whose actor dies is started again, and its callers get an a
   // One that does not come up at once is tried again and again.
   both.told->constructions_that_throw = 2;
   REQUIRE_FALSE(both.bench.relay("die").wait());
-  CHECK(eventually([&] { return static_cast<bool>(both.bench.echo("and again").within(2s).wait()); }));
+  CHECK(eventually([&] { return static_cast<bool>(both.bench.echo("and again").timeout(2s).wait()); }));
   CHECK(both.told->constructed == 3);
   CHECK(counts_of(both.server).restarts == 4);
   CHECK(counts_of(both.server).in_flight == 0);
   // A handler asks for it, too.
-  CHECK(failure_of(both, "restart").text.find("the till is wrong") != std::string::npos);
+  CHECK(failure_of(both, "restart").message.find("the till is wrong") != std::string::npos);
   CHECK(eventually([&] { return both.told->destroyed == 3; }));
 }
 
@@ -329,7 +331,7 @@ TEST_CASE("a service that cannot be constructed, or is there already, cannot be 
   lab::host_bench(alone, told);
   CHECK_THROWS_WITH_AS(lab::host_bench(alone, told), doctest::Contains("hosts lab.Bench already"),
                        start_error);
-  CHECK_THROWS_AS(lab::host_bench(alone, told, {.in_flight_max = 0}), start_error);
+  CHECK_THROWS_AS(lab::host_bench(alone, told, {.max_in_flight = 0}), start_error);
   CHECK(alone.client<lab::Bench>().echo("x").wait());
 }
 
@@ -338,7 +340,7 @@ TEST_CASE("a slow call is hedged where its method allows it, and the loser learn
   node one(lab::options_of("one"));
   node two(lab::options_of("two", {lab::address_of(one)}));
   auto patient = lab::options_of("caller", {lab::address_of(one)});
-  patient.routing.stall_min = 30s;  // no backup comes first
+  patient.routing.min_stall_hedge_delay = 30s;  // no backup comes first
   node caller(patient);
   lab::host_bench(one, told);
   lab::host_bench(two, told);
@@ -351,14 +353,14 @@ TEST_CASE("a slow call is hedged where its method allows it, and the loser learn
     told->slow = "two";
   }
   const auto began = std::chrono::steady_clock::now();
-  for (int i = 0; i < 3; ++i) CHECK(bench.swift().within(20s).wait());
+  for (int i = 0; i < 3; ++i) CHECK(bench.swift().timeout(20s).wait());
   CHECK(std::chrono::steady_clock::now() - began < 10s);
   CHECK(eventually([&] { return told->cancelled > 0; }));
 }
 
 TEST_CASE("messages over the limit fail their call, not the link that others use") {
   auto serving = lab::options_of("server");
-  serving.links.frames.words_max = 1u << 14;  // 128 KiB
+  serving.connections.frames.max_message_size = 128u << 10;
   const duo both({}, serving);
   std::promise<bool> other;
   both.bench.hold().then([&](auto reply) { other.set_value(static_cast<bool>(reply)); });
@@ -366,7 +368,7 @@ TEST_CASE("messages over the limit fail their call, not the link that others use
   const auto large = both.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();
   REQUIRE_FALSE(large);
   CHECK(large.error().code == code::resource_exhausted);
-  CHECK(large.error().text.find("over the limit") != std::string::npos);
+  CHECK(large.error().message.find("over the limit") != std::string::npos);
   const auto own =
       both.server.client<lab::Bench>().bulk([](auto params) { params.initData(1u << 20); }).wait();
   REQUIRE_FALSE(own);
@@ -401,14 +403,14 @@ TEST_CASE("parameters nested too deep are refused by the reader, and the service
   const auto deep = dig(2000);
   REQUIRE_FALSE(deep);
   CHECK(deep.error().code == code::internal);
-  CHECK(deep.error().text.find("nested") != std::string::npos);
+  CHECK(deep.error().message.find("nested") != std::string::npos);
   CHECK(dig(3));
 }
 
 TEST_CASE("a call to a service that nobody serves fails with a sentence") {
   node alone(lab::options_of("alone"));
-  const auto reply = alone.client<lab::Bench>().echo("x").within(200ms).wait();
+  const auto reply = alone.client<lab::Bench>().echo("x").timeout(200ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().explain().find("lab.Bench") != std::string::npos);
-  CHECK(reply.error().took < 10s);
+  CHECK(reply.error().elapsed < 10s);
 }

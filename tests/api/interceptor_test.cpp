@@ -18,7 +18,7 @@ class tenancy final : public interceptor {
  public:
   result<void> before_call(intercepted_call& call) override {
     if (call.method() == "walk") return error{code::permission_denied, "nobody walks here"};
-    call.add("tenant", "acme");
+    call.add_metadata("tenant", "acme");
     return {};
   }
   void after_call(const intercepted_call& call, const call_error* problem, duration took) override {
@@ -32,7 +32,7 @@ class tenancy final : public interceptor {
       capnp::MallocMessageBuilder kept;
       auto answer = kept.initRoot<lab::Bench::AboutResults>();
       answer.initFacts().setMetadata("from the cache");
-      ctx.answer<lab::Bench::AboutResults>(answer);
+      ctx.respond<lab::Bench::AboutResults>(answer);
     }
   }
   void after_request(context&, std::string_view method, duration) override {
@@ -55,7 +55,7 @@ TEST_CASE("an interceptor adds, refuses and counts, on both sides") {
   const auto unpaid = bench.charge(1).wait();
   REQUIRE_FALSE(unpaid);
   CHECK(unpaid.error().code == code::unauthenticated);
-  CHECK(unpaid.error().text == "tenant acme has not paid");
+  CHECK(unpaid.error().message == "tenant acme has not paid");
   const auto cached = bench.about("").wait();
   REQUIRE(cached);
   CHECK(cached->getFacts().getMetadata() == "from the cache");
@@ -83,8 +83,8 @@ class clumsy final : public interceptor {
 class thrower final : public balancing::policy {
  public:
   std::string_view name() const override { return "thrower"; }
-  balancing::preference pick(const balancing::candidates&, const balancing::request&,
-                             random_source&) override {
+  balancing::pick_result pick(const balancing::candidates&, const balancing::pick_args&,
+                              random_source&) override {
     throw std::runtime_error("out of dice");
   }
 };
@@ -97,7 +97,7 @@ TEST_CASE("what an interceptor or a policy of one's own throws ends one call at 
   const auto told = std::make_shared<lab::notes>();
   node server(options);
   lab::host_bench(server, told);
-  REQUIRE(server.use_policy<lab::Bench>(std::make_unique<thrower>()));
+  REQUIRE(server.set_policy<lab::Bench>(std::make_unique<thrower>()));
   const auto bench = server.client<lab::Bench>();
   CHECK(bench.echo("x").wait());
   const auto failed = bench.about("").wait();
@@ -114,10 +114,10 @@ TEST_CASE("a client may carry metadata with every call, and go on with a trace f
   lab::host_bench(server, std::make_shared<lab::notes>());
   const auto bench = with_metadata(server.client<lab::Bench>(), "key", "value");
   const auto parent = *rpc::trace_context::parse("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
-  const auto reply = bench.about("key").traced(parent).wait();
+  const auto reply = bench.about("key").parent_trace(parent).wait();
   REQUIRE(reply);
   CHECK(reply->getFacts().getMetadata() == "value");
-  const auto closer = bench.about("key").with("key", "another").wait();
+  const auto closer = bench.about("key").metadata("key", "another").wait();
   REQUIRE(closer);
   CHECK(closer->getFacts().getMetadata() == "another");
   CHECK(std::string(reply->getFacts().getTrace().cStr()).find("0af7651916cd43dd8448eb211c80319c") == 3);
@@ -132,7 +132,7 @@ class rejecting_interceptor final : public interceptor {
     if (method == "put" && ctx.attempt() == 1)
       return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
     if (method == "put") return ctx.fail(code::resource_exhausted, "the queue is full");
-    if (method == "charge") ctx.refuse(code::resource_exhausted, "the queue is full");
+    if (method == "charge") ctx.reject(code::resource_exhausted, "the queue is full");
   }
 };
 
@@ -147,11 +147,11 @@ TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt
   const auto unknown = bench.put([](auto) {}).wait();
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().may_have_executed);
-  CHECK(unknown.error().text ==
+  CHECK(unknown.error().message ==
         "the queue is full. The outcome of attempt 1 is unknown, so the call may or may not have been "
         "executed.");
   const auto rejected = bench.charge(1).wait();
   REQUIRE_FALSE(rejected);
   CHECK_FALSE(rejected.error().may_have_executed);
-  CHECK(rejected.error().text.find("may not have been executed") == std::string::npos);
+  CHECK(rejected.error().message.find("may not have been executed") == std::string::npos);
 }

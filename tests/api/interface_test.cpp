@@ -44,12 +44,12 @@ TEST_CASE("a replica is not asked for a method that its class does not override"
   here.host<old_till>();
   there.host<new_till>();
   const auto till = here.client<grown::Till>();
-  REQUIRE(lab::eventually([&] { return bool(till.refund().on(there.self().node).wait()); }));
+  REQUIRE(lab::eventually([&] { return bool(till.refund().to_node(there.self().node).wait()); }));
   for (int i = 0; i < 20; ++i) {
     const auto reply = till.refund().wait();
     CHECK(reply.value().getAttempt() == 1);
   }
-  CHECK(till.refund().on(here.self().node).wait().error().code == code::unimplemented);
+  CHECK(till.refund().to_node(here.self().node).wait().error().code == code::unimplemented);
 }
 
 TEST_CASE("every valid combination of annotations compiles and reaches the method's descriptor") {
@@ -59,13 +59,13 @@ TEST_CASE("every valid combination of annotations compiles and reaches the metho
     CAPTURE(std::string(method.name));
     const auto bits = std::stoul(std::string(method.name.substr(std::string_view("traits").size())));
     rpc::method_traits expected;
-    if ((bits & 1) != 0) expected.safety = rpc::safety::idempotent;
+    if ((bits & 1) != 0) expected.idempotency = rpc::idempotency::idempotent;
     if ((bits & 2) != 0) expected.hedge = hedging::on;
-    if ((bits & 4) != 0) expected.backup = rpc::backing::off;
+    if ((bits & 4) != 0) expected.hedge_on_stall = rpc::stall_hedging::off;
     if ((bits & 8) != 0) expected.criticality = criticality::critical;
-    if ((bits & 16) != 0) expected.reentrancy = rpc::reentrancy::refused;
+    if ((bits & 16) != 0) expected.on_call_cycle = rpc::call_cycle::reject;
     if ((bits & 32) != 0) expected.timeout = std::chrono::seconds(5);
-    if ((bits & 64) != 0) expected.idle = rpc::method_traits::quiet_time(30);
+    if ((bits & 64) != 0) expected.stream_idle_timeout = rpc::method_traits::idle_duration(30);
     CHECK(method.traits == expected);
   }
   CHECK(combinations::ShapesService::descriptor().methods.size() == 20);

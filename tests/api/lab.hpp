@@ -149,7 +149,7 @@ class bench final : public BenchService {
       aide_.about(0).then([](auto) { throw troupe::restart_service("a page is missing"); });
       co_await ctx.sleep(1h);
     } else if (how == "value") {
-      const auto reply = co_await aide_.about(ctx, [](auto asked) { asked.setMillis(60'000); }).within(30ms);
+      const auto reply = co_await aide_.about(ctx, [](auto asked) { asked.setMillis(60'000); }).timeout(30ms);
       (void)reply.value();
     } else {
       const auto reply = co_await aide_.about(ctx, how == "slow" ? 60'000 : 0);
@@ -261,7 +261,7 @@ class aide final : public AideService {
     to.setCriticality(std::string(to_string(ctx.criticality())));
     to.setNode(node_);
     to.setCaller(ctx.caller());
-    to.setFirstCaller(ctx.first_caller());
+    to.setFirstCaller(ctx.origin_identity());
     to.setTrace(ctx.trace().traceparent());
     to.setRemainingMicros(std::chrono::duration_cast<std::chrono::microseconds>(ctx.remaining()).count());
   }
@@ -282,13 +282,13 @@ inline troupe::node_options options_of(std::string name, std::vector<std::string
   options.cluster = "lab";
   options.join = std::move(join);
   options.log.level = "off";
-  options.routing.stall_unknown = 30s;
-  options.drain_limit = 20s;
+  options.routing.default_stall_hedge_delay = 30s;
+  options.drain_timeout = 20s;
   return options;
 }
 
 inline void host_bench(troupe::node& on, const std::shared_ptr<notes>& told,
-                       const troupe::hosting& how = {}) {
+                       const troupe::service_config& how = {}) {
   on.host<bench>(how, on.name(), told, on.client<Aide>());
 }
 
@@ -305,7 +305,7 @@ class chatter {
   explicit chatter(const troupe::node& from)
       : thread_([this, bench = from.client<Bench>()] {
           for (int made = 0; !over_ || made < 100; ++made)
-            ++(bench.echo("x").within(20s).wait() ? told_.done : told_.failed);
+            ++(bench.echo("x").timeout(20s).wait() ? told_.done : told_.failed);
         }) {}
   ~chatter() { stop(); }
 
@@ -326,7 +326,7 @@ inline std::size_t servers_known(const troupe::node& of, std::string_view servic
   std::size_t count = 0;
   for (const auto& member : of.members()) {
     if (member.state != troupe::membership::state::alive) continue;
-    for (const auto& offered : member.document.services) count += offered.name == service ? 1 : 0;
+    for (const auto& offered : member.registration.services) count += offered.name == service ? 1 : 0;
   }
   return count;
 }

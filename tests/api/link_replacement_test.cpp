@@ -75,7 +75,7 @@ struct streaming_pair {
   node_options host_services(node_options options) {
     server.host<endless_feed>({}, counts);
     server.host<byte_counter>();
-    server.ready();
+    server.mark_ready();
     options.join = {lab::address_of(server)};
     return options;
   }
@@ -99,8 +99,8 @@ struct streaming_pair {
       read_next(pinned, last_pinned);
       return "";
     } catch (const call_failed& failed) {
-      CHECK(failed.problem().code == code::unavailable);
-      return failed.problem().text;
+      CHECK(failed.error().code == code::unavailable);
+      return failed.error().message;
     }
   }
 
@@ -117,7 +117,7 @@ struct streaming_pair {
 
 TEST_CASE("a link with open streams is replaced at its maximum age, and no stream fails") {
   auto options = lab::options_of("client");
-  options.links.age_max = 100ms;
+  options.connections.max_connection_age = 100ms;
   streaming_pair nodes(lab::options_of("server"), options);
   auto upload = nodes.client.client<store::Store>().append().wait();
   const std::vector<kj::byte> part(50'000);
@@ -134,9 +134,10 @@ TEST_CASE("a link with open streams is replaced at its maximum age, and no strea
   { const auto dropped = std::move(nodes.pinned); }
   CHECK(eventually([&] { return nodes.counts->closed_by_reader == 1; }));
   CHECK(eventually([&] {
-    const auto reply = nodes.client.client<admin::Admin>().links().on(nodes.client.self().node).wait();
-    for (const auto link : reply.value().getLinks())
-      if (link.getState() == "ending") return false;
+    const auto reply =
+        nodes.client.client<admin::Admin>().connections().to_node(nodes.client.self().node).wait();
+    for (const auto link : reply.value().getConnections())
+      if (link.getState() == "draining") return false;
     return true;
   }));
 }

@@ -71,7 +71,7 @@ struct misuse_fixture {
     const auto reply = run(handler);
     REQUIRE_FALSE(reply);
     CHECK(reply.error().code == code::internal);
-    CHECK_MESSAGE(reply.error().text.find(expected) != std::string::npos, reply.error().text);
+    CHECK_MESSAGE(reply.error().message.find(expected) != std::string::npos, reply.error().message);
     CHECK(run([](context&, misuse_fixture&) -> task<> { co_return; }));
     CHECK(constructed == 1);
   }
@@ -113,7 +113,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "reading the wrong side of a response fails th
   });
 }
 
-TEST_CASE_FIXTURE(misuse_fixture, "using a call, task or completion twice fails the handler's call") {
+TEST_CASE_FIXTURE(misuse_fixture, "using a call, task or oneshot twice fails the handler's call") {
   check_fails("a call was made twice", [](context& ctx, misuse_fixture& test) -> task<> {
     auto call = test.aide.about(ctx, 0);
     (void)co_await std::move(call);
@@ -125,15 +125,15 @@ TEST_CASE_FIXTURE(misuse_fixture, "using a call, task or completion twice fails 
   });
   check_fails("a call was made twice", [](context& ctx, misuse_fixture& test) -> task<> {
     std::vector copies(2, test.aide.about(ctx, 0));
-    (void)co_await when_any(1, std::move(copies));
+    (void)co_await when_quorum(1, std::move(copies));
   });
   check_fails("a task was awaited twice", [](context&, misuse_fixture&) -> task<> {
     auto work = do_nothing();
     co_await std::move(work);
     co_await std::move(work);
   });
-  check_fails("a completion was awaited twice", [](context&, misuse_fixture&) -> task<> {
-    const completion<int> done;
+  check_fails("a oneshot was awaited twice", [](context&, misuse_fixture&) -> task<> {
+    const oneshot<int> done;
     done.set(1);
     (void)co_await done;
     (void)co_await done;
@@ -150,24 +150,24 @@ TEST_CASE_FIXTURE(misuse_fixture,
     const auto other = std::move(original);
     (void)co_await original.about(ctx, 0);
   });
-  check_fails("a completion was used outside of a service",
-              [](context&, misuse_fixture&) -> task<> { co_await on_thread([] { completion<int> done; }); });
+  check_fails("a oneshot was used outside of a service",
+              [](context&, misuse_fixture&) -> task<> { co_await on_thread([] { oneshot<int> done; }); });
   CHECK_THROWS_AS(checked_size(std::size_t{1} << 29), std::length_error);
 }
 
 TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler's call") {
   check_fails("past the end of a stream", [](context& ctx, misuse_fixture& test) -> task<> {
     auto lines = co_await test.files.talk(ctx, "");
-    lines.end();
+    lines.close_send();
     const auto line = co_await lines.next();
     (void)line->size();
   });
-  check_fails("after finish() or end()", [](context& ctx, misuse_fixture& test) -> task<> {
+  check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
     auto lines = co_await test.files.talk(ctx, "");
-    lines.end();
+    lines.close_send();
     (void)co_await lines.send("late");
   });
-  check_fails("after finish() or end()", [](context& ctx, misuse_fixture& test) -> task<> {
+  check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
     auto file = co_await test.files.append(ctx);
     (void)co_await file.finish();
     (void)co_await file.finish();
@@ -231,15 +231,15 @@ TEST_CASE("an exception from before_call fails that call") {
   auto options = lab::options_of("server");
   options.interceptors = {std::make_shared<throwing>()};
   const misuse_fixture test(options);
-  CHECK(test.aide.urgent().wait().error().text ==
+  CHECK(test.aide.urgent().wait().error().message ==
         "an interceptor's before_call threw an exception: no token");
   CHECK(test.aide.about(0).wait());
 }
 
 TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
   auto options = lab::options_of("server");
-  options.server.blocking_threads_max = 2;
-  options.server.blocking_queue_max = 3;
+  options.server.max_blocking_threads = 2;
+  options.server.max_blocking_queue_size = 3;
   std::atomic<int> succeeded{0}, rejected{0};
   misuse_fixture test(options);
   test.current = [](context&, misuse_fixture& fixture) -> task<> {
@@ -253,7 +253,7 @@ TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
       if (reply)
         ++succeeded;
       else if (reply.error().code == code::resource_exhausted &&
-               reply.error().text.find("server.blocking_queue_max") != std::string::npos)
+               reply.error().message.find("server.max_blocking_queue_size") != std::string::npos)
         ++rejected;
     });
   CHECK(lab::eventually([&] { return rejected == 3 && test.started == 2; }));

@@ -47,14 +47,14 @@ class traveller final : public lab::BenchService {
     } else if (how == "throw") {
       co_await on_thread([] { throw application_error(code::not_found, "no such file"); });
     } else if (how == "callback") {
-      completion<int> done([told = told_] { ++told->cancelled; });
+      oneshot<int> done([told = told_] { ++told->cancelled; });
       {
         const std::lock_guard lock(told_->mutex);
         told_->callback = [done](int value) { done.set(value); };
       }
       results.setText(std::to_string(co_await done));
     } else if (how == "early") {
-      const completion<int> done([told = told_] {
+      const oneshot<int> done([told = told_] {
         ++told->cancelled;
         throw std::runtime_error("it cannot be cancelled");
       });
@@ -137,7 +137,7 @@ TEST_CASE(
   CHECK(it.told->cancelled == 0);
 
   it.told->callback = nullptr;
-  it.bench.relay("callback").within(10s).then([](auto) {});
+  it.bench.relay("callback").timeout(10s).then([](auto) {});
   REQUIRE(lab::eventually([&] { return static_cast<bool>(callback()); }));
   it.server.stop();
   CHECK(it.told->cancelled == 1);

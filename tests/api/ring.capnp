@@ -5,10 +5,10 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("ring");
 
-interface Ring $Troupe.service("ring.Ring") $Troupe.timeout("20s") $Troupe.safety(readOnly) {
+interface Ring $Troupe.service("ring.Ring") $Troupe.timeout("20s") $Troupe.idempotency(readOnly) {
   go @0 (steps :UInt32) -> (chain :Text, ageMicros :Int64);
   # What the last of them saw.
-  wait @1 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.reentrancy(queued);
-  once @2 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.reentrancy(refused);
-  change @3 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.safety(idempotent);
+  wait @1 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.onCallCycle(queue);
+  once @2 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.onCallCycle(reject);
+  change @3 (steps :UInt32) -> (chain :Text, ageMicros :Int64) $Troupe.idempotency(idempotent);
 }

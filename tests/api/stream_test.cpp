@@ -77,7 +77,7 @@ class feeder final : public feed::FeedService {
   task<> odd(context& ctx, OddParams::Reader params, OddResults::Builder,
              sink<feed::Number> numbers) override {
     const std::string how(params.getHow().cStr());
-    if (how == "refuse") co_return ctx.refuse(code::unavailable, "not today");
+    if (how == "refuse") co_return ctx.reject(code::unavailable, "not today");
     if (how == "nothing") co_return;
     if (how == "wait") co_await numbers.open();
     for (std::uint64_t i = 1; i <= 3 && how != "wait"; ++i)
@@ -117,7 +117,7 @@ class feeder final : public feed::FeedService {
 
 /// One that serves, and one that reads.
 struct pair {
-  explicit pair(const hosting& how = {}, node_options serving = lab::options_of("server"))
+  explicit pair(const service_config& how = {}, node_options serving = lab::options_of("server"))
       : server(std::move(serving)), reader(lab::options_of("reader", {lab::address_of(server)})) {
     server.host<feeder>(how, told, reader.client<feed::Feed>());
     REQUIRE(eventually([this] { return lab::servers_known(reader, "feed.Feed") == 1; }));
@@ -142,8 +142,8 @@ outcome read_all(Stream& numbers) {
   try {
     while (const auto number = numbers.next().wait()) seen.values.push_back(number->getValue());
   } catch (const call_failed& failed) {
-    seen.broke = failed.problem().text;
-    seen.why = failed.problem().code;
+    seen.broke = failed.error().message;
+    seen.why = failed.error().code;
   }
   return seen;
 }
@@ -263,10 +263,10 @@ TEST_CASE("a stream may be empty, refused, or long in coming") {
   auto nothing = both.feed.odd("nothing").wait();
   REQUIRE(nothing);
   CHECK_FALSE(nothing.next().wait());
-  auto refused = both.feed.odd("refuse").within(50ms).wait();
+  auto refused = both.feed.odd("refuse").timeout(50ms).wait();
   CHECK_FALSE(refused);
   CHECK(read_all(refused).why == refused.error().code);
-  auto waits = both.feed.odd("wait").within(1s).wait();
+  auto waits = both.feed.odd("wait").timeout(1s).wait();
   REQUIRE(waits);  // its head is there
   std::thread([&] {
     std::this_thread::sleep_for(20ms);
@@ -319,7 +319,7 @@ TEST_CASE("a stream goes on from another replica where its own is lost, or stops
 TEST_CASE("a replica that is added gets some of the open streams, and no reader notices") {
   node first(lab::options_of("first"));
   auto reading = lab::options_of("reader", {lab::address_of(first)});
-  reading.routing.rebalance_streams = 300ms;
+  reading.routing.stream_rebalance_window = 300ms;
   node reader(std::move(reading));
   const auto told = std::make_shared<feed_notes>();
   first.host<feeder>({}, told, reader.client<feed::Feed>());
@@ -338,18 +338,18 @@ TEST_CASE("a replica that is added gets some of the open streams, and no reader 
       REQUIRE(number->getValue() == expected);
     }
   CHECK(told->followed == readers);
-  const auto asked = reader.client<admin::Admin>().calls("feed.Feed", 1).on(reader.self().node).wait();
+  const auto asked = reader.client<admin::Admin>().calls("feed.Feed", 1).to_node(reader.self().node).wait();
   REQUIRE(asked);
   REQUIRE(asked->getCalls().size() == 1);
   const auto last = asked->getCalls()[0];
-  CHECK(std::string(last.getKeptFor()) == "goes on with a stream");
-  CHECK_MESSAGE(std::string(last.getGoesOn()).find("from first, behind ") != std::string::npos,
-                last.getGoesOn());
+  CHECK(std::string(last.getRecordReason()) == "resumed stream");
+  CHECK_MESSAGE(std::string(last.getResumption()).find("from first, behind ") != std::string::npos,
+                last.getResumption());
 }
 
 TEST_CASE("whoever cannot have a stream is told why") {
   auto few = lab::options_of("server");
-  few.server.streams_max = 2;
+  few.server.max_streams = 2;
   pair both({}, few);
   auto one = both.feed.odd("wait").wait();
   {
@@ -359,7 +359,7 @@ TEST_CASE("whoever cannot have a stream is told why") {
     const auto three = both.feed.odd("wait").wait();
     REQUIRE_FALSE(three);
     CHECK(three.error().code == code::resource_exhausted);
-    CHECK(three.error().text.find("server.streams_max") != std::string::npos);
+    CHECK(three.error().message.find("server.max_streams") != std::string::npos);
   }
   auto old = lab::options_of("old", {lab::address_of(both.server)});
   old.features = wire::feature_set::all().without(wire::feature::streams);
@@ -388,7 +388,7 @@ TEST_CASE("a stream is read without waiting, too, to its end, its break or the r
           told->sum += number.getValue();
         },
         [=](const call_error* why) {
-          if (why != nullptr) told->why = why->text;
+          if (why != nullptr) told->why = why->message;
           told->over = true;
         });
     REQUIRE(eventually([&] { return told->over.load(); }));
@@ -449,7 +449,7 @@ class token_interceptor final : public interceptor {
     if (token == revoked) return error{code::unauthenticated, "the token was revoked"};
     if (token == broken) throw std::runtime_error("no token file");
     resumed += call.resumes_stream() ? 1 : 0;
-    call.add("token", std::to_string(token));
+    call.add_metadata("token", std::to_string(token));
     return {};
   }
   void before_request(context& ctx, std::string_view method) override {
@@ -472,7 +472,7 @@ TEST_CASE("a resumed stream runs the before_call interceptors again") {
   reader_options.interceptors = {tokens};
   const node reader(reader_options);
   REQUIRE(eventually([&] { return lab::servers_known(reader, "feed.Feed") == 1; }));
-  auto numbers = reader.client<feed::Feed>().follow(1'000'000, 0).with("tenant", "acme").wait();
+  auto numbers = reader.client<feed::Feed>().follow(1'000'000, 0).metadata("tenant", "acme").wait();
   REQUIRE(numbers.next().wait());
   CHECK(tokens->received == 1);
   CHECK(tokens->resumed == 0);
@@ -494,6 +494,6 @@ TEST_CASE("a resumed stream runs the before_call interceptors again") {
     (void)numbers.next().wait();
     FAIL("a broken stream ended normally");
   } catch (const call_failed& failed) {
-    CHECK(failed.problem().may_have_executed);
+    CHECK(failed.error().may_have_executed);
   }
 }

@@ -88,7 +88,7 @@ class keeper final : public store::StoreService {
 };
 
 struct store_pair {
-  explicit store_pair(const hosting& how = {})
+  explicit store_pair(const service_config& how = {})
       : server(lab::options_of("server")), caller(lab::options_of("caller", {lab::address_of(server)})) {
     server.host<keeper>(how, told, "server");
     REQUIRE(eventually([this] { return lab::servers_known(caller, "store.Store") == 1; }));
@@ -103,7 +103,7 @@ struct store_pair {
 
 /// Requests and streams that the store has.
 unsigned busy_with(const node& of) {
-  const auto reply = of.client<admin::Admin>().services().on(of.self().node).wait();
+  const auto reply = of.client<admin::Admin>().services().to_node(of.self().node).wait();
   REQUIRE(reply);
   for (const auto each : reply->getServices())
     if (each.getName() == "store.Store") return each.getInFlight() + each.getStreams();
@@ -167,7 +167,7 @@ TEST_CASE("an upload is sent without waiting, too, to its end, its reader's or t
     std::promise<std::string> told;
     two.store.put(name).then([&](auto file) {
       std::move(file).send_all(next, [&told](const auto& kept) {
-        told.set_value(kept ? std::to_string(kept->getParts()) : kept.error().text);
+        told.set_value(kept ? std::to_string(kept->getParts()) : kept.error().message);
       });
     });
     const auto outcome = told.get_future().get();
@@ -266,7 +266,7 @@ TEST_CASE("both ways at once: each side goes on while the other one does") {
   CHECK(next() == "SUN");
   REQUIRE(talk.send("rain").wait());
   REQUIRE(talk.send("wind").wait());
-  talk.end();
+  talk.close_send();
   CHECK(next() == "RAIN");
   CHECK(next() == "WIND");
   CHECK(next().empty());
@@ -292,7 +292,7 @@ TEST_CASE(
       CHECK(two.told->begun == 2);
     } else {
       REQUIRE_FALSE(kept);
-      CHECK(kept.error().text.find("is not kept for another replica") != std::string::npos);
+      CHECK(kept.error().message.find("is not kept for another replica") != std::string::npos);
     }
     two.told->begun = 0;
     const auto unsafe = carry_on(two.store.append().wait());

@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/when_all.hpp>
-#include <troupe/when_any.hpp>
+#include <troupe/when_quorum.hpp>
 
 using namespace troupe;
 
@@ -42,7 +42,7 @@ class held_calls final : public router::channel {
   void fail(std::size_t which, const std::string& text) {
     call_error problem;
     problem.code = code::unavailable;
-    problem.text = text;
+    problem.message = text;
     held[which]->fail(std::move(problem));
     router::outgoing_call::finish(std::exchange(held[which], nullptr));
   }
@@ -90,7 +90,7 @@ struct stage {
 };
 
 std::string text_of(const response<capnp::AnyPointer>& answer) {
-  return answer ? std::string(answer->getAs<capnp::Text>().cStr()) : "failed: " + answer.error().text;
+  return answer ? std::string(answer->getAs<capnp::Text>().cStr()) : "failed: " + answer.error().message;
 }
 
 task<> ask_all(std::vector<any_call> calls, std::vector<std::string>& told) {
@@ -104,7 +104,7 @@ task<> ask_both(any_call one, any_call other, std::vector<std::string>& told) {
 }
 
 task<> ask_some(std::size_t enough, std::vector<any_call> calls, std::vector<std::string>& told) {
-  for (const auto& answer : co_await when_any(enough, std::move(calls)))
+  for (const auto& answer : co_await when_quorum(enough, std::move(calls)))
     told.push_back(answer ? text_of(*answer) : "-");
   told.emplace_back("end");
 }

@@ -34,7 +34,7 @@ using namespace troupe::balancing::test;
 std::size_t allocations_of(bench& it, int times) {
   const std::size_t before = allocations;
   const rpc::load_report load = report(2, 1, 1ms);
-  const auto one_call = [&](const request& what) {
+  const auto one_call = [&](const pick_args& what) {
     const auto picked = it.replicas.pick(*it.by, what, it.random, it.now);
     if (!picked) return;
     const time_point started = it.now;
@@ -45,10 +45,10 @@ std::size_t allocations_of(bench& it, int times) {
     it.end(*picked, started, outcome::success, &load);
   };
   const replica_index tried[] = {0, 1};
-  request again;
+  pick_args again;
   again.tried = tried;
   for (int i = 0; i < times; ++i)
-    for (const auto& each : {request{}, again, keyed(77)}) one_call(each);
+    for (const auto& each : {pick_args{}, again, keyed(77)}) one_call(each);
   return allocations - before;
 }
 

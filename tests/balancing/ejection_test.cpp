@@ -23,8 +23,8 @@ TEST_CASE("five failures in a row eject a replica for a second or so; it returns
   const candidate out = it.explained(0);
   CHECK(out.ejected_until >= it.now + 800ms);
   CHECK(out.ejected_until <= it.now + 1200ms);
-  CHECK(out.why.find("failures in a row") != std::string::npos);
-  CHECK(it.term_of(0, score_term::barred) == 1);
+  CHECK(out.exclusion_reason.find("failures in a row") != std::string::npos);
+  CHECK(it.term_of(0, score_term::ejected) == 1);
   it.now = out.ejected_until - 1ms;
   CHECK(it.picks(50)[0] == 0);
   it.now += 1ms;
@@ -35,8 +35,8 @@ TEST_CASE("five failures in a row eject a replica for a second or so; it returns
   SUBCASE("which, when it succeeds, makes it healthy, and it warms up") {
     it.now += 1ms;
     it.end(probe, it.now - 1ms);
-    CHECK(it.term_of(0, score_term::barred) == 0);
-    CHECK(it.explained(0).why.empty());
+    CHECK(it.term_of(0, score_term::ejected) == 0);
+    CHECK(it.explained(0).exclusion_reason.empty());
     const double cold = it.term_of(0, score_term::load);
     it.now += 3s;
     CHECK(it.term_of(0, score_term::load) < cold);
@@ -73,9 +73,9 @@ TEST_CASE("an old call's end says nothing about the probe") {
   REQUIRE(probe.replica == 0);
   it.now += 1ms;
   it.end(old, old_start);
-  CHECK(it.term_of(0, score_term::barred) == 1);
+  CHECK(it.term_of(0, score_term::ejected) == 1);
   it.end(probe, it.now - 1ms);
-  CHECK(it.term_of(0, score_term::barred) == 0);
+  CHECK(it.term_of(0, score_term::ejected) == 0);
 }
 
 TEST_CASE("a success between failures starts the count anew") {
@@ -92,17 +92,17 @@ TEST_CASE("a replica that succeeds far less often than its peers is ejected, one
   bench it(4);
   for (int i = 0; i < 100; ++i)
     for (replica_index who = 0; who < 4; ++who) {
-      if (it.term_of(who, score_term::barred) == 1) continue;
+      if (it.term_of(who, score_term::ejected) == 1) continue;
       it.serve(who, 1ms, who == 0 && i % 2 == 0 ? outcome::failure : outcome::success);
     }
-  CHECK(it.explained(0).why.find("less often than its peers") != std::string::npos);
-  for (replica_index who : {1u, 2u, 3u}) CHECK(it.explained(who).why.empty());
+  CHECK(it.explained(0).exclusion_reason.find("less often than its peers") != std::string::npos);
+  for (replica_index who : {1u, 2u, 3u}) CHECK(it.explained(who).exclusion_reason.empty());
 
   bench all(4);
   for (int i = 0; i < 100; ++i)
     for (replica_index who = 0; who < 4; ++who)
       all.serve(who, 1ms, i % 2 == 0 ? outcome::failure : outcome::success);
-  for (replica_index who = 0; who < 4; ++who) CHECK(all.explained(who).why.empty());
+  for (replica_index who = 0; who < 4; ++who) CHECK(all.explained(who).exclusion_reason.empty());
 }
 
 TEST_CASE(
@@ -111,7 +111,7 @@ TEST_CASE(
   bench it(3);
   it.warm(1ms);
   const auto ejected = [&](replica_index who) {
-    return it.explained(who).why.find("slower") != std::string::npos;
+    return it.explained(who).exclusion_reason.find("slower") != std::string::npos;
   };
   SUBCASE("one is slow") {
     for (int i = 0; i < 5; ++i) {
@@ -148,7 +148,7 @@ TEST_CASE("a replica that does not support probes is sent none") {
     return probes;
   };
   CHECK(count_probes() > 0);
-  it.replicas.set(0, health_flag::mute, true);
+  it.replicas.set(0, health_flag::no_load_probes, true);
   CHECK(count_probes() == 0);
 }
 
@@ -160,7 +160,7 @@ TEST_CASE("the last replica is never ejected, nor more than half: then ejection 
     for (std::uint32_t sick = 1; sick <= count; ++sick) {
       for (int i = 0; i < 5; ++i) it.serve(sick - 1, 1ms, outcome::failure);
       std::uint32_t barred = 0;
-      for (replica_index who = 0; who < count; ++who) barred += it.term_of(who, score_term::barred) > 0;
+      for (replica_index who = 0; who < count; ++who) barred += it.term_of(who, score_term::ejected) > 0;
       CHECK(barred == (2 * sick > count ? 0 : sick));
     }
   }

@@ -38,7 +38,7 @@ struct explain_fixture {
     FAIL("nothing is told of it");
     return {};
   }
-  std::string why(replica_index i) const { return of(i).why; }
+  std::string why(replica_index i) const { return of(i).exclusion_reason; }
 
   time_point now{1000s};
   options settings;
@@ -64,8 +64,8 @@ TEST_CASE("why a replica is not picked is said, and nothing where it may be") {
   explain_fixture it(5);
   it.everyone.set(1, health_flag::unreachable, true);
   it.everyone.set(2, health_flag::unreachable, true);
-  it.everyone.set(2, health_flag::outside, true);
-  it.everyone.set(3, health_flag::silent, true);
+  it.everyone.set(2, health_flag::outside_aperture, true);
+  it.everyone.set(3, health_flag::unresponsive, true);
   it.everyone.set(4, health_flag::draining, true);
   CHECK(it.why(0).empty());
   CHECK(it.why(1).find("unreachable") == 0);
@@ -104,13 +104,13 @@ TEST_CASE("the best is told first, and its score is the sum of its terms") {
   explain_fixture it(4);
   for (replica_index i = 0; i < 4; ++i) it.end(i, outcome::success);
   it.everyone.set(0, health_flag::suspected, true);
-  it.everyone.set(1, health_flag::silent, true);
+  it.everyone.set(1, health_flag::unresponsive, true);
   const auto all = it.all();
   REQUIRE(all.size() == 4);
   CHECK(all[2].name == "pay-0");
   CHECK(all[3].name == "pay-1");
   for (const auto& each : all) {
-    REQUIRE(each.terms.size() == score_terms);
+    REQUIRE(each.terms.size() == score_term_count);
     double sum = 0;
     for (const auto& one : each.terms) sum += one.value * one.weight;
     CHECK(each.score == doctest::Approx(sum));

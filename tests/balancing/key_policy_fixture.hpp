@@ -32,7 +32,7 @@ inline void check_same_failover_everywhere(owned_keys& it, policy_kind kind) {
   bench other(0, kind);
   for (int i = 0; i < 10; ++i) other.add();
   for (std::uint64_t key = 0; key < 100; ++key) {
-    request what = keyed(key);
+    pick_args what = keyed(key);
     const replica_index first[] = {it.owners[key]};
     what.tried = first;
     CHECK(it.pick(what).replica == other.pick(what).replica);

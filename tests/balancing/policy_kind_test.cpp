@@ -22,5 +22,5 @@ TEST_CASE("each line of policies.def is a policy of its own, whose name parses b
   CHECK(names.size() == policy_names.size());
   const auto wrong = parse_policy_kind("fastest");
   REQUIRE_FALSE(wrong);
-  for (const auto name : names) CHECK(wrong.error().text.find(name) != std::string::npos);
+  for (const auto name : names) CHECK(wrong.error().message.find(name) != std::string::npos);
 }

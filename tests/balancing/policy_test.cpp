@@ -16,11 +16,11 @@ TEST_CASE("no policy picks a barred, draining or tried replica while another is 
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
     bench it(5, kind);
-    it.replicas.set(0, health_flag::silent, true);
+    it.replicas.set(0, health_flag::unresponsive, true);
     it.replicas.set(1, health_flag::draining, true);
     it.replicas.set(4, health_flag::unreachable, true);
     const replica_index tried[] = {2};
-    request what;
+    pick_args what;
     what.tried = tried;
     CHECK(it.pick(what).replica == 3);
     for (std::uint64_t key = 0; key < 50; ++key) {
@@ -87,10 +87,10 @@ TEST_CASE("a policy of the user's own is one small class over the same statistic
   class freshest final : public policy {
    public:
     std::string_view name() const override { return "freshest"; }
-    preference pick(const candidates& among, const request&, random_source&) override {
+    pick_result pick(const candidates& among, const pick_args&, random_source&) override {
       replica_index best = among[0];
       for (replica_index i : among)
-        if (among.own_in_flight(i) < among.own_in_flight(best)) best = i;
+        if (among.local_in_flight(i) < among.local_in_flight(best)) best = i;
       return {best};
     }
   };

@@ -68,7 +68,7 @@ TEST_CASE("a way that is long is not gone for a short wait") {
   CHECK(threshold_with([](auto& of) { of.path = .2; }) > threshold(usual_case()) + 10);
   CHECK(threshold_with([](auto& of) { of.path = -.2; }) <= threshold(usual_case()));
   options dear;
-  dear.bounce_cost = 1s;
+  dear.redirect_cost = 1s;
   CHECK(threshold(usual_case(), dear) > threshold(usual_case()) + 40);
 }
 

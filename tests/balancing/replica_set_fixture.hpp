@@ -24,7 +24,7 @@ class bench {
   }
 
   replica_index add(std::uint32_t weight = 100, distance far = distance::same_zone) {
-    replica_facts facts;
+    replica_info facts;
     facts.node = {1000 + added_};
     facts.name = "r" + std::to_string(added_++);
     facts.weight = weight;
@@ -34,20 +34,20 @@ class bench {
     return i;
   }
 
-  picked_replica pick(request what = {}) {
+  picked_replica pick(pick_args what = {}) {
     const auto picked = replicas.pick(*by, what, random, now);
     REQUIRE(picked);
     return *picked;
   }
-  picked_replica begin(request what = {}) {
+  picked_replica begin(pick_args what = {}) {
     const picked_replica picked = pick(what);
     replicas.began(picked, now);
     return picked;
   }
   /// An attempt at `i`, whatever the policy prefers.
   picked_replica begin_at(replica_index i) {
-    request what;
-    what.only = replicas.node_of(i);
+    pick_args what;
+    what.pinned_node = replicas.node_of(i);
     return begin(what);
   }
   void end(const picked_replica& which, time_point started, outcome how = outcome::success,
@@ -57,7 +57,7 @@ class bench {
     it.depth = which.depth;
     it.outcome = how;
     it.load = load;
-    replicas.ended(which.replica, which.life, it, now);
+    replicas.ended(which.replica, which.generation, it, now);
   }
   /// One call at `i` that takes `time`.
   void serve(replica_index i, duration time, outcome how = outcome::success,
@@ -73,7 +73,7 @@ class bench {
       for (replica_index i = 0; i < replicas.size(); ++i) serve(i, time);
     now += 10s;
   }
-  std::map<replica_index, int> picks(int count, request what = {}) {
+  std::map<replica_index, int> picks(int count, pick_args what = {}) {
     std::map<replica_index, int> share;
     for (int i = 0; i < count; ++i) ++share[pick(what).replica];
     return share;
@@ -101,8 +101,8 @@ class bench {
   random_source random{42};
 };
 
-inline request keyed(std::uint64_t key) {
-  request what;
+inline pick_args keyed(std::uint64_t key) {
+  pick_args what;
   what.key = key;
   return what;
 }

@@ -22,16 +22,16 @@ TEST_CASE("balance options that make no sense are refused by name") {
   };
   CHECK(refused([](options& o) { o.weight.cost = -1; }));
   CHECK(refused([](options& o) { o.weight.load = 100; }));
-  CHECK(refused([](options& o) { o.ejection.failures_max = 0; }));
-  CHECK(refused([](options& o) { o.ejection.success_min = 0; }));
-  CHECK(refused([](options& o) { o.ejection.sigmas = 0; }));
-  CHECK(refused([](options& o) { o.ejection.longest = 1ms; }));
-  CHECK(refused([](options& o) { o.ejection.jitter = 1; }));
+  CHECK(refused([](options& o) { o.outlier_detection.consecutive_failures = 0; }));
+  CHECK(refused([](options& o) { o.outlier_detection.min_success_rate = 0; }));
+  CHECK(refused([](options& o) { o.outlier_detection.success_rate_stdev_factor = 0; }));
+  CHECK(refused([](options& o) { o.outlier_detection.max_ejection_time = 1ms; }));
+  CHECK(refused([](options& o) { o.outlier_detection.jitter = 1; }));
   CHECK(refused([](options& o) { o.latency_decay = 0s; }));
   CHECK(refused([](options& o) { o.success_prior = 0; }));
-  CHECK(refused([](options& o) { o.tie = 1; }));
-  CHECK(refused([](options& o) { o.bounce_cost = -1ms; }));
-  CHECK(refused([](options& o) { o.affinity_load_max = 1; }));
+  CHECK(refused([](options& o) { o.score_tolerance = 1; }));
+  CHECK(refused([](options& o) { o.redirect_cost = -1ms; }));
+  CHECK(refused([](options& o) { o.hash_balance_factor = 1; }));
 }
 
 TEST_CASE("every term of the score is in [0, 1], and the score is their weighted sum") {
@@ -40,13 +40,13 @@ TEST_CASE("every term of the score is in [0, 1], and the score is their weighted
   for (int i = 0; i < 400; ++i) {
     const picked_replica picked = it.begin();
     const time_point started = it.now;
-    it.now += duration{static_cast<std::int64_t>(random.unit() * 30e6)};
+    it.now += duration{static_cast<std::int64_t>(random.uniform() * 30e6)};
     const auto how = static_cast<outcome>(random.below(6));
     const rpc::load_report load = report(random.below(100), random.below(8));
     if (random.below(5) != 0) it.end(picked, started, how, &load);
     for (const candidate& each : it.replicas.explain(0, it.now)) {
       double sum = 0;
-      REQUIRE(each.terms.size() == score_terms);
+      REQUIRE(each.terms.size() == score_term_count);
       for (const term& one : each.terms) {
         REQUIRE(one.value >= 0);
         REQUIRE(one.value <= 1);
@@ -97,29 +97,29 @@ TEST_CASE("a request bounces where so many are in its way that another replica i
     const picked_replica alike = bound_between(20ms, 20ms);
     const picked_replica better = bound_between(20ms, 60ms);
     CHECK(better.replica == 0);
-    CHECK(alike.bounce_at >= 1);
-    CHECK(alike.bounce_at <= 3);
-    CHECK(better.bounce_at > alike.bounce_at);
-    CHECK(better.bounce_at <= 6);
+    CHECK(alike.redirect_threshold >= 1);
+    CHECK(alike.redirect_threshold <= 3);
+    CHECK(better.redirect_threshold > alike.redirect_threshold);
+    CHECK(better.redirect_threshold <= 6);
   }
   SUBCASE("but not for microseconds: to go there and elsewhere costs more than a hundred others") {
-    CHECK(bound_between(5us, 5us).bounce_at > 100);
+    CHECK(bound_between(5us, 5us).redirect_threshold > 100);
   }
   SUBCASE("never where there is no other, none that was compared, or nothing is known of it") {
     bench lone(1);
     answered(lone, 0, 1, 20ms);
-    CHECK(lone.pick().bounce_at == 0);
+    CHECK(lone.pick().redirect_threshold == 0);
     bench in_turn(2, policy_kind::round_robin);
     for (replica_index i = 0; i < 2; ++i) answered(in_turn, i, 1, 20ms);
-    CHECK(in_turn.pick().bounce_at == 0);
-    CHECK(bench(2).pick().bounce_at == 0);
+    CHECK(in_turn.pick().redirect_threshold == 0);
+    CHECK(bench(2).pick().redirect_threshold == 0);
   }
-  SUBCASE("and for as long as `bounce_cost` says never") {
+  SUBCASE("and for as long as `redirect_cost` says never") {
     options settings;
-    settings.bounce_cost = 24h;
+    settings.redirect_cost = 24h;
     bench it(2, policy_kind::dynamic_score, settings);
     for (replica_index i = 0; i < 2; ++i) answered(it, i, 1, 20ms);
-    CHECK(it.pick().bounce_at > 1'000'000);
+    CHECK(it.pick().redirect_threshold > 1'000'000);
   }
 }
 
@@ -136,9 +136,9 @@ TEST_CASE("bounces and probes share an allowance, and neither uses it up") {
       ++probed;
       it.replicas.probed(*whom, it.replicas.life_of(*whom), usual, it.now);
     }
-    if (picked.bounce_at > 0) {  // everybody is always fuller than was thought
+    if (picked.redirect_threshold > 0) {  // everybody is always fuller than was thought
       ++bounced;
-      const rpc::load_report full = report(picked.bounce_at + 1, 1, 20ms);
+      const rpc::load_report full = report(picked.redirect_threshold + 1, 1, 20ms);
       it.end(picked, it.now, outcome::bounced, &full);
       picked = it.begin();
     }
@@ -160,8 +160,8 @@ TEST_CASE("what a request that bounced has met is news of the replica, and no fa
   const rpc::load_report full = report(9, 1, 20ms);
   for (int i = 0; i < 10; ++i) it.serve(0, 1ms, outcome::bounced, &full);
   CHECK(it.seen().load(0) > before + 7);
-  CHECK(it.seen().success(0) == doctest::Approx(it.seen().success(1)));
-  CHECK_FALSE(it.seen().is_barred(0));
+  CHECK(it.seen().success_rate(0) == doctest::Approx(it.seen().success_rate(1)));
+  CHECK_FALSE(it.seen().is_ejected(0));
   CHECK(it.picks(100)[1] == 100);
 }
 
@@ -205,7 +205,7 @@ TEST_CASE("when all fail alike, nobody is singled out") {
 TEST_CASE("a method that fails on one replica does not cost its other methods much") {
   bench it(2);
   it.warm();
-  request other;
+  pick_args other;
   other.group = replica_set::group_of(7);
   for (int i = 0; i < 4; ++i) {
     const picked_replica picked = it.begin_at(0);
@@ -213,7 +213,7 @@ TEST_CASE("a method that fails on one replica does not cost its other methods mu
     how.group = 7;
     how.started = it.now;
     how.outcome = outcome::failure;
-    it.replicas.ended(picked.replica, picked.life, how, it.now);
+    it.replicas.ended(picked.replica, picked.generation, how, it.now);
     it.serve(0, 1ms);
     it.serve(1, 1ms);
   }
@@ -341,12 +341,12 @@ TEST_CASE("calls that timed out while a link was silent do not count once it res
   bench it(3);
   it.warm();
   const picked_replica lost = it.begin_at(0);
-  it.replicas.set(0, health_flag::silent, true);
+  it.replicas.set(0, health_flag::unresponsive, true);
   it.now += 2s;
   it.end(lost, it.now - 2s, outcome::failure);
-  CHECK(it.seen().success(0) < .7);
-  it.replicas.set(0, health_flag::silent, false);
-  CHECK(it.seen().success(0) > .95);
+  CHECK(it.seen().success_rate(0) < .7);
+  it.replicas.set(0, health_flag::unresponsive, false);
+  CHECK(it.seen().success_rate(0) > .95);
 }
 
 TEST_CASE("a nearer replica is preferred while it is not busier") {
@@ -364,7 +364,7 @@ TEST_CASE("a suspected replica is avoided, a barred one more so") {
   bench it(3);
   it.warm();
   it.replicas.set(0, health_flag::suspected, true);
-  it.replicas.set(1, health_flag::silent, true);
+  it.replicas.set(1, health_flag::unresponsive, true);
   CHECK(it.picks(50)[2] == 50);
   it.replicas.set(2, health_flag::unreachable, true);
   CHECK(it.picks(50)[0] == 50);
@@ -378,12 +378,12 @@ TEST_CASE("replicas that the call has tried come last, or not at all") {
   bench it(2);
   it.warm();
   const replica_index tried[] = {0, 1};
-  request what;
+  pick_args what;
   what.tried = {tried, 1};
   CHECK(it.picks(50, what)[1] == 50);
   what.tried = {tried, 2};
-  CHECK(it.pick(what).before == picked_replica::novelty::tried);
-  what.tried_again = request::again::no;
+  CHECK(it.pick(what).history == picked_replica::attempt_history::tried);
+  what.reuse_tried = pick_args::reuse_policy::no;
   CHECK_FALSE(it.replicas.pick(*it.by, what, it.random, it.now));
 }
 
@@ -457,7 +457,7 @@ TEST_CASE("errors that all give bar nobody") {
 
 TEST_CASE("who would get the next request is told by picks that nothing comes of") {
   bench it(3, policy_kind::consistent_hash);
-  const auto shares = [&](const request& what) {
+  const auto shares = [&](const pick_args& what) {
     return it.replicas.chances(*it.by, what, it.random, it.now);
   };
   CHECK(shares({.key = 42})[it.pick({.key = 42}).replica] == 1);

@@ -12,7 +12,7 @@ using namespace troupe::balancing;
 
 namespace {
 
-replica_facts facts_of(std::uint64_t node) {
+replica_info facts_of(std::uint64_t node) {
   return {.node = {node}, .name = "r" + std::to_string(node), .address = "127.0.0.1:7100"};
 }
 
@@ -35,9 +35,9 @@ TEST_CASE("what is held against a replica is told once, each for itself") {
   CHECK(it.set(i, health_flag::unreachable, false));
   CHECK(it.set(i, health_flag::draining, true));
   CHECK_FALSE(it.set(i, health_flag::draining, true));
-  CHECK(it.set(i, health_flag::silent, true));
+  CHECK(it.set(i, health_flag::unresponsive, true));
   CHECK(it.set(i, health_flag::draining, false));
-  CHECK(it.is(i, health_flag::silent));
+  CHECK(it.is(i, health_flag::unresponsive));
   CHECK_FALSE(it.is(i, health_flag::draining));
 }
 

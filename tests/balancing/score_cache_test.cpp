@@ -48,11 +48,11 @@ struct list_fixture {
     return {list.all().begin(), list.all().end()};
   }
   bool holds() {
-    const auto seconds = at().now().seconds;
+    const auto seconds = at().baseline().seconds;
     return list.holds(seconds, known.changes(0), now);
   }
   float score(replica_index i) const { return list.scores()[i]; }
-  indices narrowed(const request& what) {
+  indices narrowed(const pick_args& what) {
     indices into{77};  // of the pick before
     narrow(at(), what, into);
     return into;
@@ -85,7 +85,7 @@ TEST_CASE("the reachable are on the list, in ascending order, and nobody else ha
 TEST_CASE("those that are barred are listed when nobody else is left, those that drain after that") {
   list_fixture it(3);
   it.set(0, health_flag::draining);
-  it.set(1, health_flag::silent);
+  it.set(1, health_flag::unresponsive);
   CHECK(it.made() == indices{2});
   it.set(2, health_flag::unreachable);
   CHECK(it.made() == indices{1});
@@ -97,7 +97,7 @@ TEST_CASE("who is merely suspected, degraded or mute stays on the list") {
   list_fixture it(3);
   it.set(0, health_flag::suspected);
   it.set(1, health_flag::degraded);
-  it.set(2, health_flag::mute);
+  it.set(2, health_flag::no_load_probes);
   CHECK(it.made() == indices{0, 1, 2});
 }
 
@@ -188,11 +188,11 @@ TEST_CASE("a call that may not go everywhere goes where it may, in ascending ord
   list_fixture it(6);
   it.set(2, health_flag::unreachable);
   CHECK(it.narrowed({}) == indices{0, 1, 3, 4, 5});
-  CHECK(it.narrowed({.only = it.everyone.facts(4).node}) == indices{4});
-  CHECK(it.narrowed({.only = it.everyone.facts(2).node}).empty());
-  CHECK(it.narrowed({.only = {12345}}).empty());
+  CHECK(it.narrowed({.pinned_node = it.everyone.facts(4).node}) == indices{4});
+  CHECK(it.narrowed({.pinned_node = it.everyone.facts(2).node}).empty());
+  CHECK(it.narrowed({.pinned_node = {12345}}).empty());
   const indices among{1, 2, 5};
-  CHECK(it.narrowed({.among = among}) == indices{1, 5});
+  CHECK(it.narrowed({.subset = among}) == indices{1, 5});
 }
 
 TEST_CASE("those that a call has tried come after all others, or not at all") {
@@ -201,10 +201,10 @@ TEST_CASE("those that a call has tried come after all others, or not at all") {
   const indices all{0, 1, 2};
   CHECK(it.narrowed({.tried = two}) == indices{1});
   CHECK(it.narrowed({.tried = all}) == indices{0, 1, 2});
-  CHECK(it.narrowed({.tried = all, .tried_again = request::again::no}).empty());
-  it.set(1, health_flag::silent);
+  CHECK(it.narrowed({.tried = all, .reuse_tried = pick_args::reuse_policy::no}).empty());
+  it.set(1, health_flag::unresponsive);
   CHECK(it.narrowed({.tried = two}) == indices{1});
   it.set(1, health_flag::draining);
   CHECK(it.narrowed({.tried = two}) == indices{0, 2});
-  CHECK(it.narrowed({.tried = two, .tried_again = request::again::no}) == indices{1});
+  CHECK(it.narrowed({.tried = two, .reuse_tried = pick_args::reuse_policy::no}) == indices{1});
 }

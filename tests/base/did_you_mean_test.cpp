@@ -10,8 +10,12 @@ using namespace troupe;
 
 namespace {
 
-const std::vector<std::string_view> names = {
-    "name", "listen", "keyring", "drain_limit", "membership.probe_period", "balance.ejection.first"};
+const std::vector<std::string_view> names = {"name",
+                                             "listen",
+                                             "keyring",
+                                             "drain_timeout",
+                                             "membership.probe_interval",
+                                             "balancing.outlier_detection.base_ejection_time"};
 
 }  // namespace
 
@@ -24,7 +28,7 @@ TEST_CASE("a distance is the number of letters inserted, left out, replaced or e
   CHECK(edit_distance("lisyen", "listen") == 1);
   CHECK(edit_distance("naem", "name") == 1);
   CHECK(edit_distance("kitten", "sitting") == 3);
-  CHECK(edit_distance("drain-limit", "drain_limit") == 0);
+  CHECK(edit_distance("drain-timeout", "drain_timeout") == 0);
   CHECK(edit_distance(std::string(500, 'a'), std::string(400, 'a')) == 500);  // not looked at
 }
 
@@ -37,7 +41,7 @@ TEST_CASE("the nearest name is proposed, and none where all are far") {
   CHECK(nearest_name("lsten", names) == "listen");
   CHECK(nearest_name("keyrng", names) == "keyring");
   CHECK(nearest_name("naem", names) == "name");
-  CHECK(nearest_name("drain-limt", names) == "drain_limit");
+  CHECK(nearest_name("drain-timout", names) == "drain_timeout");
   CHECK(nearest_name("listen", names) == "listen");
   CHECK(nearest_name("colour", names).empty());
   CHECK(nearest_name("game", std::vector<std::string_view>{"gone", "name"}) == "name");
@@ -48,11 +52,12 @@ TEST_CASE("the nearest name is proposed, and none where all are far") {
 }
 
 TEST_CASE("a name without its room, or with a wrong one, is found by its last part") {
-  CHECK(nearest_dotted_name("probe_perod", names) == "membership.probe_period");
-  CHECK(nearest_dotted_name("membership.probe_perod", names) == "membership.probe_period");
-  CHECK(nearest_dotted_name("gossip.probe_period", names) == "membership.probe_period");
-  CHECK(nearest_dotted_name("ejection.first", names) == "balance.ejection.first");
+  CHECK(nearest_dotted_name("probe_intervl", names) == "membership.probe_interval");
+  CHECK(nearest_dotted_name("membership.probe_intervl", names) == "membership.probe_interval");
+  CHECK(nearest_dotted_name("discovery.probe_interval", names) == "membership.probe_interval");
+  CHECK(nearest_dotted_name("outlier_detection.base_ejection_time", names) ==
+        "balancing.outlier_detection.base_ejection_time");
   CHECK(nearest_dotted_name("first", std::vector<std::string_view>{"a.first", "b.first"}).empty());
-  CHECK(did_you_mean("probe-period", names) == "; did you mean 'membership.probe_period'?");
+  CHECK(did_you_mean("probe-interval", names) == "; did you mean 'membership.probe_interval'?");
   CHECK(did_you_mean("colour", names).empty());
 }

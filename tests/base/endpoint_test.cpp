@@ -59,7 +59,7 @@ TEST_CASE("what is not a numeric address and a port is refused with its text") {
     const auto where = parse_endpoint(text);
     REQUIRE_FALSE(where);
     CHECK(where.error().code == code::invalid_argument);
-    CHECK(where.error().text.find("'" + text + "'") == 0);
+    CHECK(where.error().message.find("'" + text + "'") == 0);
   }
 }
 

@@ -40,17 +40,17 @@ struct options {
 
 constexpr std::array all = {
     option_of<&options::period>("period", between(50ms, 1min), "How often."),
-    option_of<&options::count>("count", between(0, 16).in("peers"), "How many."),
-    option_of<&options::bytes>("bytes", between(512, 1 << 20).in("bytes"), "How much."),
+    option_of<&options::count>("count", between(0, 16).with_unit("peers"), "How many."),
+    option_of<&options::bytes>("bytes", between(512, 1 << 20).with_unit("bytes"), "How much."),
     option_of<&options::ratio>("ratio", above(1), "How well."),
-    option_of<&options::flag>("flag", anything_goes(), "Whether."),
+    option_of<&options::flag>("flag", any_value(), "Whether."),
     option_of<&options::level>("level", one_of(levels), "How loud."),
     option_of<&options::name>("name", between(1, 8), "Who."),
-    option_of<&options::seeds>("seeds", anything_goes(), "Whom to ask."),
+    option_of<&options::seeds>("seeds", any_value(), "Whom to ask."),
     option_of<&options::where>("where", one_of(places), "Where."),
     option_of<&options::nested, &nested_options::share>("share", above(0).up_to(1), "How much of it."),
 };
-static_assert(covers<options>(all));
+static_assert(covers_all_members<options>(all));
 constexpr option_list<options> list{"section", all};
 
 const option& named(std::string_view name) {
@@ -65,7 +65,7 @@ std::string problem(std::string_view name, std::string_view text) {
   const auto done = named(name).set(&into, text, name);
   REQUIRE_FALSE(done);
   CHECK(done.error().code == code::invalid_argument);
-  return done.error().text;
+  return done.error().message;
 }
 
 }  // namespace
@@ -74,8 +74,8 @@ TEST_CASE("each kind of value is read from a text, and written back") {
   options into;
   const auto set = [&](std::string_view name, std::string_view text) {
     const auto done = named(name).set(&into, text, name);
-    CHECK_MESSAGE(done, (done ? "" : done.error().text));
-    return named(name).text(&into);
+    CHECK_MESSAGE(done, (done ? "" : done.error().message));
+    return named(name).format_value(&into);
   };
   CHECK(set("period", "300ms") == "300ms");
   CHECK(into.period == 300ms);
@@ -110,7 +110,7 @@ TEST_CASE("a number sets any option but texts, with times in seconds") {
   CHECK_FALSE(into.flag);
   CHECK(named("ratio").set_number(&into, 1e6, "ratio"));
   CHECK(into.ratio == 1e6);
-  CHECK(named("period").set_number(&into, 120, "period").error().text ==
+  CHECK(named("period").set_number(&into, 120, "period").error().message ==
         "option period is '120 s': it must be 50 ms to 60 s");
   CHECK_FALSE(named("count").set_number(&into, 1.5, "count"));
   CHECK_FALSE(named("flag").set_number(&into, 2, "flag"));
@@ -143,10 +143,10 @@ TEST_CASE("a list checks what code has written, with the list's name") {
   CHECK(list.check(options{.name = "ann"}));
   const auto wrong = list.check(options{.period = 90s, .name = "ann"});
   REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().text == "option section.period is 90 s: it must be 50 ms to 60 s");
-  CHECK(list.check(options{.level = "loud", .name = "ann"}).error().text ==
+  CHECK(wrong.error().message == "option section.period is 90 s: it must be 50 ms to 60 s");
+  CHECK(list.check(options{.level = "loud", .name = "ann"}).error().message ==
         "option section.level is 'loud': it must be info, warn or off");
-  CHECK(list.check(options{.name = "ann", .nested = {.share = 2}}).error().text ==
+  CHECK(list.check(options{.name = "ann", .nested = {.share = 2}}).error().message ==
         "option section.share is 2: it must be above 0 and at most 1");
 }
 
@@ -156,13 +156,13 @@ TEST_CASE("bounds say both ends, one, or what kind of value it is") {
     double number = 0;
     std::string text;
   };
-  const auto bounds = [](const option& of) { return of.bounds(); };
+  const auto bounds = [](const option& of) { return of.describe_bounds(); };
   CHECK(bounds(option_of<&one::number>("n", at_least(0).below(1), "")) == "at least 0 and below 1");
-  CHECK(bounds(option_of<&one::number>("n", anything_goes(), "")) == "a number");
+  CHECK(bounds(option_of<&one::number>("n", any_value(), "")) == "a number");
   CHECK(bounds(option_of<&one::count>("n", at_least(1), "")) == "1 to 4294967295");
   CHECK(bounds(option_of<&one::text>("n", between(0, 64), "")) == "at most 64 characters");
-  CHECK(bounds(option_of<&one::text>("n", anything_goes(), "")) == "a text");
-  CHECK(bounds(option_of<&one::count>("n", between(1024, 1 << 30).in("bytes per second"), "")) ==
+  CHECK(bounds(option_of<&one::text>("n", any_value(), "")) == "a text");
+  CHECK(bounds(option_of<&one::count>("n", between(1024, 1 << 30).with_unit("bytes per second"), "")) ==
         "1 KiB to 1 GiB per second");
 }
 
@@ -174,7 +174,7 @@ TEST_CASE("an optional member is empty until it is set") {
   constexpr auto where = option_of<&one::where>("where", one_of(places), "");
   constexpr auto count = option_of<&one::count>("count", at_least(0), "");
   one into;
-  CHECK(where.text(&into).empty());
+  CHECK(where.format_value(&into).empty());
   CHECK(count.check(&into, "count"));
   CHECK(where.set(&into, "thread", "where"));
   CHECK(count.set(&into, "7", "count"));
@@ -190,21 +190,21 @@ TEST_CASE("a list that forgets a member, takes a stranger's or names two alike d
   struct other {
     int c = 0;
   };
-  constexpr auto a = option_of<&one::a>("a", anything_goes(), "");
-  constexpr auto b = option_of<&one::b>("b", anything_goes(), "");
-  constexpr auto twice = option_of<&one::b>("a", anything_goes(), "");
-  constexpr auto stranger = option_of<&other::c>("c", anything_goes(), "");
-  CHECK(covers<one>(std::array{a, b}));
-  CHECK(covers<one>(std::array{a}, 1));
-  CHECK_FALSE(covers<one>(std::array{a}));
-  CHECK_FALSE(covers<one>(std::array{a, twice}));
-  CHECK_FALSE(covers<one>(std::array{a, stranger}));
+  constexpr auto a = option_of<&one::a>("a", any_value(), "");
+  constexpr auto b = option_of<&one::b>("b", any_value(), "");
+  constexpr auto twice = option_of<&one::b>("a", any_value(), "");
+  constexpr auto stranger = option_of<&other::c>("c", any_value(), "");
+  CHECK(covers_all_members<one>(std::array{a, b}));
+  CHECK(covers_all_members<one>(std::array{a}, 1));
+  CHECK_FALSE(covers_all_members<one>(std::array{a}));
+  CHECK_FALSE(covers_all_members<one>(std::array{a, twice}));
+  CHECK_FALSE(covers_all_members<one>(std::array{a, stranger}));
 }
 
 TEST_CASE("a variable by itself is an option") {
   unsigned shard = 0;
-  constexpr auto one = lone_option<unsigned>("shard", between(0, 9), "Which part this is.");
+  constexpr auto one = standalone_option<unsigned>("shard", between(0, 9), "Which part this is.");
   CHECK(one.set(&shard, "7", "shard"));
   CHECK(shard == 7);
-  CHECK(one.text(&shard) == "7");
+  CHECK(one.format_value(&shard) == "7");
 }

@@ -64,7 +64,7 @@ TEST_CASE("unit and between stay inside half-open ranges and are centred") {
   random_source random(5);
   double sum = 0;
   for (int i = 0; i < 100'000; ++i) {
-    const auto x = random.unit();
+    const auto x = random.uniform();
     REQUIRE(x >= 0);
     REQUIRE(x < 1);
     sum += x;

@@ -26,7 +26,7 @@ TEST_CASE("a result holds a value or an error") {
   const auto bad = half_of(7);
   REQUIRE_FALSE(bad);
   CHECK(bad.error().code == code::invalid_argument);
-  CHECK(bad.error().text == "7 is odd");
+  CHECK(bad.error().message == "7 is odd");
 }
 
 TEST_CASE("a result without a value is success unless an error was given") {

@@ -51,8 +51,8 @@ TEST_CASE("what is not a duration is refused with its text and an example") {
     const auto value = parse_duration(text);
     REQUIRE_FALSE(value);
     CHECK(value.error().code == code::invalid_argument);
-    CHECK(value.error().text.find("'" + text + "'") == 0);
-    CHECK(value.error().text.find("300ms") != std::string::npos);
+    CHECK(value.error().message.find("'" + text + "'") == 0);
+    CHECK(value.error().message.find("300ms") != std::string::npos);
   }
 }
 

@@ -26,10 +26,10 @@ TEST_CASE("the page and the help have every option, with its sentence") {
   const auto help = help_text("program", nullptr, {}, help_on::all);
   for (const auto& each : option_registry()) {
     CAPTURE(each.name);
-    CHECK_FALSE(each.what->sentence.empty());
-    CHECK(each.what->sentence.ends_with('.'));
+    CHECK_FALSE(each.what->description.empty());
+    CHECK(each.what->description.ends_with('.'));
     CHECK(page.find("| `" + std::string(each.what->name) + "` | ") != std::string::npos);
-    CHECK(page.find(each.what->sentence) != std::string::npos);
+    CHECK(page.find(each.what->description) != std::string::npos);
     CHECK(help.find(spelled(each.name, spelling::on_line) + " ") != std::string::npos);
   }
 }

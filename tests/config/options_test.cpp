@@ -45,28 +45,28 @@ std::string problem_of(const std::string& text) {
   const auto outcome = read_options_file(file.path(), options);
   REQUIRE_FALSE(outcome);
   CHECK(outcome.error().code == code::invalid_argument);
-  CHECK(outcome.error().text.find(file.path()) == 0);
-  return outcome.error().text.substr(file.path().size());
+  CHECK(outcome.error().message.find(file.path()) == 0);
+  return outcome.error().message.substr(file.path().size());
 }
 
 }  // namespace
 
 TEST_CASE("the command line goes before the file, and the file before the program's own") {
   const text_file file(
-      "[node]\nname = \"from-file\"\ncluster = \"from-file\"\ndrain_limit = \"3s\"\n"
+      "[node]\nname = \"from-file\"\ncluster = \"from-file\"\ndrain_timeout = \"3s\"\n"
       "join = [\"127.0.0.1:1\", \"host:2\"]\npool_threads = 7\nallow_faults = true\n");
   node_options defaults;
   defaults.name = defaults.cluster = defaults.zone = "from-code";
   const auto said = read({"--config", file.path().c_str(), "--name", "from-line", "--policy", "round_robin",
                           "--profile", "lan", "left", "over"},
                          defaults);
-  REQUIRE_MESSAGE(said, said.error().text);
+  REQUIRE_MESSAGE(said, said.error().message);
   CHECK(said->options.name == "from-line");
   CHECK(said->options.cluster == "from-file");
   CHECK(said->options.zone == "from-code");
-  CHECK(said->options.drain_limit == 3s);
+  CHECK(said->options.drain_timeout == 3s);
   CHECK(said->options.pool_threads == 7);
-  CHECK(said->options.faults == fault_injection::allowed);
+  CHECK(said->options.allow_faults);
   CHECK(said->options.profile == membership_profile::lan);
   CHECK(said->options.routing.policy == balancing::policy_kind::round_robin);
   CHECK(said->options.join == std::vector<std::string>{"127.0.0.1:1", "host:2"});
@@ -81,7 +81,7 @@ TEST_CASE("rules of several places add up") {
   node_options defaults;
   defaults.trust.allow = {"shop.Desk.*: client:own"};
   const auto said = read({"--config", file.path().c_str(), "--allow", "shop.Cart.get: client:bob"}, defaults);
-  REQUIRE_MESSAGE(said, said.error().text);
+  REQUIRE_MESSAGE(said, said.error().message);
   CHECK(said->options.trust.allow == std::vector<std::string>{"shop.Desk.*: client:own",
                                                               "shop.Cart.*: client:ann # a",
                                                               "shop.Cart.get: client:bob"});
@@ -91,23 +91,23 @@ TEST_CASE("a rule of a file says where it stands") {
   const text_file file(
       "[node]\nallow = [\n  'shop.Cart.*: client:ann',\n  'shop.Cart.*: client:bob # for a while']\n");
   const auto said = read({"--config", file.path().c_str()});
-  REQUIRE_MESSAGE(said, said.error().text);
+  REQUIRE_MESSAGE(said, said.error().message);
   CHECK(said->options.trust.allow ==
         std::vector<std::string>{"shop.Cart.*: client:ann # " + file.path() + ":3",
                                  "shop.Cart.*: client:bob # for a while"});
 }
 
 TEST_CASE("gossip keys come from the file, the environment or the command line, the last one first") {
-  const text_file file("[node]\nkeyring = \"from-file\"\ngossip_key = \"from-file\"\n");
-  REQUIRE(::setenv("TROUPE_GOSSIP_KEY", "from-environment", 1) == 0);
+  const text_file file("[node]\nkeyring = \"from-file\"\ncluster_key = \"from-file\"\n");
+  REQUIRE(::setenv("TROUPE_CLUSTER_KEY", "from-environment", 1) == 0);
   const auto said = read({"--config", file.path().c_str()});
-  const auto on_line = read({"--gossip-key", "from-line", "--keyring", "from-line"});
-  REQUIRE(::unsetenv("TROUPE_GOSSIP_KEY") == 0);
+  const auto on_line = read({"--cluster-key", "from-line", "--keyring", "from-line"});
+  REQUIRE(::unsetenv("TROUPE_CLUSTER_KEY") == 0);
   REQUIRE(said);
   CHECK(said->options.keyring == "from-file");
-  CHECK(said->options.gossip_key == "from-environment");
+  CHECK(said->options.cluster_key == "from-environment");
   REQUIRE(on_line);
-  CHECK(on_line->options.gossip_key == "from-line");
+  CHECK(on_line->options.cluster_key == "from-line");
   CHECK(on_line->options.keyring == "from-line");
 }
 
@@ -119,7 +119,7 @@ TEST_CASE("a file's mistakes are named with line and column") {
   CHECK(problem_of("[service.\"a\"]\npolicy = \"best\"\n")
             .find(", line 2, column 10: \"best\" is no balancing policy. There are: dynamic_score, ") == 0);
   CHECK(problem_of("[service.\"a\"]\nweights = { lod = 1 }\n")
-            .find(", line 2, column 11: \"lod\" is no term of the score. There are: barred, ") == 0);
+            .find(", line 2, column 11: \"lod\" is no term of the score. There are: ejected, ") == 0);
   CHECK(problem_of("[service.\"a\"]\nweights = { load = \"x\" }\n")
             .find("option weights.load is 'x': it must be a number, at least 0") != std::string::npos);
   CHECK(problem_of("[service.\"a\"]\nweight = 1\n").find("there are policy, weights") != std::string::npos);
@@ -133,7 +133,7 @@ TEST_CASE("a file's mistakes are named with line and column") {
   CHECK(problem_of("[node]\njoin = [1]\n").find("join is a list of texts") != std::string::npos);
   CHECK(problem_of("[node]\nname = 1.5\n").find("a text, a whole number, true or false is wanted here") !=
         std::string::npos);
-  CHECK(problem_of("[node]\ndrain_limit = \"soon\"\n").find("soon") != std::string::npos);
+  CHECK(problem_of("[node]\ndrain_timeout = \"soon\"\n").find("soon") != std::string::npos);
   CHECK(problem_of("[node]\nprofile = \"slow\"\n")
             .find("option profile is 'slow': it must be automatic, local or lan") != std::string::npos);
   CHECK(problem_of("[node]\nallow_faults = \"maybe\"\n").find("true or false") != std::string::npos);
@@ -149,29 +149,29 @@ TEST_CASE("what is said of single services is merged, the command line's last") 
   const auto said =
       read({"--config", file.path().c_str(), "--service", "shop.Cart:policy=consistent_hash,cost=3",
             "--service", "shop.Other:zone=0", "left over"});
-  REQUIRE_MESSAGE(said, said.error().text);
+  REQUIRE_MESSAGE(said, said.error().message);
   const auto& routing = said->options.routing;
   CHECK(routing.policy_of("shop.Cart") == balancing::policy_kind::consistent_hash);
   CHECK(routing.policy_of("shop.Payment") == balancing::policy_kind::round_robin);
   CHECK(routing.policy_of("shop.Other") == balancing::policy_kind::dynamic_score);
-  CHECK(routing.balancing_of("shop.Cart").weight.cost == 3);
-  CHECK(routing.balancing_of("shop.Cart").weight.load == .9);
-  CHECK(routing.balancing_of("shop.Other").weight.zone == 0);
+  CHECK(routing.balancing_options_of("shop.Cart").weight.cost == 3);
+  CHECK(routing.balancing_options_of("shop.Cart").weight.load == .9);
+  CHECK(routing.balancing_options_of("shop.Other").weight.zone == 0);
   CHECK(said->arguments == std::vector<std::string>{"left over"});
   const auto wrong = read({"--service", "shop.Cart:policy=best"});
   REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().text.find(
+  CHECK(wrong.error().message.find(
             "--service: service shop.Cart: \"best\" is no balancing policy. There are: ") == 0);
   const auto heavy = read({"--service", "shop.Cart:cost=99"});
   REQUIRE_FALSE(heavy);
-  CHECK(heavy.error().text.find("service shop.Cart: balance.weight.barred must be above") == 0);
+  CHECK(heavy.error().message.find("service shop.Cart: balancing.weight.ejected must be above") == 0);
 }
 
 TEST_CASE("a command line's mistakes name the option, its value and its bounds") {
   const auto problem = [](std::vector<const char*> arguments) {
     const auto said = read(std::move(arguments));
     REQUIRE_FALSE(said);
-    return said.error().text;
+    return said.error().message;
   };
   CHECK(problem({"--pool-threads", "x"}) ==
         "option pool-threads is 'x': it must be a whole number, 1 to 256");
@@ -189,10 +189,10 @@ TEST_CASE("a command line's mistakes name the option, its value and its bounds")
   CHECK(problem({"--config", "/tmp/no-such-file.toml"}) == "there is no file /tmp/no-such-file.toml");
   const auto help = read({"--help"});
   REQUIRE(help);
-  for (const auto* option : {"--config", "--join", "--listen", "--drain-limit", "Precedence"})
+  for (const auto* option : {"--config", "--join", "--listen", "--drain-timeout", "Precedence"})
     CHECK(help->help.find(option) != std::string::npos);
   node_options options;
-  options.links.low_water = options.links.high_water;
+  options.connections.low_watermark = options.connections.high_watermark;
   CHECK_FALSE(options.validate());
 }
 
@@ -203,7 +203,7 @@ TEST_CASE("a key or a password in the wrong place appears in no error and no hel
     for (const auto& word : words) arguments.push_back(word.c_str());
     program_options own;
     const auto parsed = read_command_line(static_cast<int>(arguments.size()), arguments.data(), {}, &own);
-    const auto message = parsed ? "" : parsed.error().text;
+    const auto message = parsed ? "" : parsed.error().message;
     CHECK_MESSAGE(message.find("HUNTER2") == std::string::npos, words.front(), ": ", message);
     return !parsed;
   };
@@ -211,17 +211,17 @@ TEST_CASE("a key or a password in the wrong place appears in no error and no hel
     for (const auto& entry : option_registry())
       if (entry.table() == "node" || entry.table() == "gateway")
         check_hidden({"--" + entry.name + "=" + secret});
-    for (const std::string prefix : {"", "--gossipkey=", "--gossip-key ", "--config=", "--traces="})
+    for (const std::string prefix : {"", "--clusterkey=", "--cluster-key ", "--config=", "--otlp-endpoint="})
       CHECK(check_hidden({prefix + secret}));
   }
   CHECK(check_hidden({"--keyring", key}));
 
   for (const auto* value : {"HUNTER2=", "tHUNTER2", "1e99999", "\"HUNTER2", "'a' HUNTER2"}) {
-    const auto message = problem_of(std::string("[node]\ngossip_key = ") + value + "\n");
+    const auto message = problem_of(std::string("[node]\ncluster_key = ") + value + "\n");
     CHECK_MESSAGE(message.starts_with(", line 2"), message);
     CHECK_MESSAGE(message.find('\'') == std::string::npos, message);  // it quotes nothing
   }
   node_options defaults;
-  defaults.gossip_key = key;
+  defaults.cluster_key = key;
   CHECK(read({"--help-all"}, defaults)->help.find("HUNTER2") == std::string::npos);
 }

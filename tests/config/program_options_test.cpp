@@ -20,7 +20,7 @@ constexpr std::array shapes = {option_choice{"round", shape::round}, option_choi
 /// A program with one option of each kind.
 struct program {
   program() {
-    own.need("shard", shard, between(0, 9), "Which part this is.")
+    own.add_required("shard", shard, between(0, 9), "Which part this is.")
         .add("folder", folders, "Folders of texts.")
         .add("wait", wait, at_least(0s), "How long.")
         .add("share", share, between(0, 1), "How much.")
@@ -38,7 +38,7 @@ struct program {
     const auto said = read(arguments);
     REQUIRE_FALSE(said);
     CHECK(said.error().code == code::invalid_argument);
-    return said.error().text;
+    return said.error().message;
   }
 
   unsigned shard = 99;
@@ -59,7 +59,7 @@ TEST_CASE("a program's options are read beside a node's") {
   program it;
   const auto said = it.read({"--shard", "3", "--name", "a", "--wait=40ms", "--share", ".25", "--folder", "x",
                              "--folder", "y", "--verbose", "--shape", "square", "--journal", "j"});
-  REQUIRE_MESSAGE(said, said.error().text);
+  REQUIRE_MESSAGE(said, said.error().message);
   CHECK(it.shard == 3);
   CHECK(it.wait == 40ms);
   CHECK(it.share == .25);
@@ -106,7 +106,8 @@ TEST_CASE("a mistyped option proposes the nearest one, the program's own or a no
   CHECK(has(it.problem({"--shrad", "1"}), "there is no option '--shrad'; did you mean '--shard'?"));
   CHECK(has(it.problem({"--shard", "1", "--lsten=1"}),
             "there is no option '--lsten'; did you mean '--listen'?"));
-  CHECK(has(it.problem({"--shard", "1", "--probe-period=1s"}), "did you mean '--membership.probe-period'?"));
+  CHECK(has(it.problem({"--shard", "1", "--probe-interval=1s"}),
+            "did you mean '--membership.probe-interval'?"));
   CHECK(has(it.problem({"--shard", "1", "--colour"}), "there is no option '--colour'"));
   CHECK(has(it.problem({"--shard", "1", "--hosting.weight", "3"}), "--service NAME:hosting.weight="));
   CHECK(has(it.problem({"--shard", "10"}), "option shard is '10': it must be 0 to 9"));
@@ -117,7 +118,7 @@ TEST_CASE("words are an error unless the program takes them") {
   program it;
   CHECK(has(it.problem({"--shard", "1", "word"}), "'word' means nothing"));
   std::vector<std::string> words;
-  it.own.words("WORD...", words, "What to look for.");
+  it.own.add_positional("WORD...", words, "What to look for.");
   const auto said = it.read({"--shard", "1", "one", "two"});
   REQUIRE(said);
   CHECK(words == std::vector<std::string>{"one", "two"});
@@ -127,7 +128,7 @@ TEST_CASE("words are an error unless the program takes them") {
 TEST_CASE("help has the program's options before a node's, and those of the sections on demand") {
   program it;
   std::vector<std::string> words;
-  it.own.words("WORD...", words, "What to look for.");
+  it.own.add_positional("WORD...", words, "What to look for.");
   const auto help = it.read({"--help"})->help;
   CAPTURE(help);
   for (const auto* part :
@@ -136,10 +137,10 @@ TEST_CASE("help has the program's options before a node's, and those of the sect
         "--verbose ", "round or square. [round]", "WORD...", "--listen", "--help-all"})
     CHECK_MESSAGE(has(help, part), part);
   CHECK(help.find("--shard") < help.find("--listen"));
-  CHECK_FALSE(has(help, "--membership.probe-period"));
+  CHECK_FALSE(has(help, "--membership.probe-interval"));
   const auto all = it.read({"--help-all"})->help;
-  for (const auto* part : {"--shard NUMBER", "Options of membership:", "--membership.probe-period TIME",
-                           "Options of balance.ejection:", "hosting.in_flight_max"})
+  for (const auto* part : {"--shard NUMBER", "Options of membership:", "--membership.probe-interval TIME",
+                           "Options of balancing.outlier_detection:", "hosting.max_in_flight"})
     CHECK_MESSAGE(has(all, part), part);
 }
 
@@ -163,9 +164,11 @@ TEST_CASE("of a program that declares nothing, a node's options are known when t
     arguments.insert(arguments.begin(), "program");
     return read_command_line(static_cast<int>(arguments.size()), arguments.data(), {});
   };
-  CHECK(has(read({"--lsten", "x"}).error().text, "there is no option '--lsten'; did you mean '--listen'?"));
-  CHECK(has(read({"--keyrng=x"}).error().text, "did you mean '--keyring'?"));
-  CHECK(has(read({"--balance.warm-op=1s"}).error().text, "did you mean '--balance.warm-up'?"));
+  CHECK(
+      has(read({"--lsten", "x"}).error().message, "there is no option '--lsten'; did you mean '--listen'?"));
+  CHECK(has(read({"--keyrng=x"}).error().message, "did you mean '--keyring'?"));
+  CHECK(has(read({"--balancing.slow-start-windov=1s"}).error().message,
+            "did you mean '--balancing.slow-start-window'?"));
   const auto said = read({"--colour", "red", "word", "-5"});
   REQUIRE(said);
   CHECK(said->arguments == std::vector<std::string>{"--colour", "red", "word", "-5"});

@@ -13,7 +13,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;
-  namespace reference = admission::reference;
+  namespace reference = security::reference;
   const auto authorizer = reference::make_authorizer();
   const auto peers = reference::peers();
   FuzzedDataProvider input(data, size);

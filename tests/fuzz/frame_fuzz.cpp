@@ -31,7 +31,7 @@ using namespace troupe;
 using fuzz::expect;
 
 // Small, so that the limit is within the fuzzer's reach.
-constexpr wire::frame_limits limits{.words_max = 1024, .nesting_max = 64};
+constexpr wire::frame_limits limits{.max_message_size = 8u << 10, .max_nesting_depth = 64};
 
 struct outcome {
   std::vector<wire::frame> frames;
@@ -40,15 +40,15 @@ struct outcome {
 
 outcome split(std::span<const std::byte> bytes, std::size_t piece) {
   wire::frame_splitter splitter(limits);
-  splitter.introduced(wire::feature_set::all());
+  splitter.complete_handshake(wire::feature_set::all());
   outcome all;
   while (!bytes.empty() && !all.failure) {
-    const auto space = splitter.space();
+    const auto space = splitter.read_buffer();
     expect(!space.empty(), "there is room");
     const auto size = std::min({piece, bytes.size(), space.size()});
     std::memcpy(space.data(), bytes.data(), size);
     bytes = bytes.subspan(size);
-    if (const auto done = splitter.filled(size, all.frames); !done) all.failure = done.error().code;
+    if (const auto done = splitter.commit(size, all.frames); !done) all.failure = done.error().code;
   }
   return all;
 }
@@ -59,7 +59,7 @@ void expect_equal(const outcome& a, const outcome& b) {
   for (std::size_t i = 0; i < a.frames.size(); ++i) {
     const auto& left = a.frames[i].words;
     const auto& right = b.frames[i].words;
-    expect(!left.empty() && left.size() <= limits.words_max, "a frame keeps to the limit");
+    expect(!left.empty() && left.size() <= limits.max_message_words(), "a frame keeps to the limit");
     expect(left.size() == right.size() && std::memcmp(left.data(), right.data(), left.size_bytes()) == 0,
            "pieces and whole give the same frames");
   }
@@ -116,9 +116,9 @@ void look_at_request(const wire::message& from) {
   // Parameters are anybody's type. This one has texts, structs and lists of both.
   const auto params = said->params;
   look(params.targetSize().wordCount);
-  for (const auto member : params.getAs<wire::idl::Sync>().getFacts()) {
+  for (const auto member : params.getAs<wire::idl::Sync>().getUpdates()) {
     look(wire::view_of(member.getName()));
-    for (const auto service : member.getDocument().getServices()) look(wire::view_of(service.getName()));
+    for (const auto service : member.getRegistration().getServices()) look(wire::view_of(service.getName()));
   }
   // What a call within the process does with them.
   wire::request_envelope copy;
@@ -147,7 +147,7 @@ void look_at_reply(const wire::message& from) {
   } else {
     const auto results = said->results;
     look(results.targetSize().wordCount);
-    look(wire::view_of(results.getAs<wire::idl::Failure>().getText()));
+    look(wire::view_of(results.getAs<wire::idl::Failure>().getMessage()));
   }
 }
 

@@ -102,7 +102,7 @@ class gossip_stage {
  private:
   static membership::options settings() {
     membership::options chosen;
-    chosen.members_max = 16;  // within the fuzzer's reach
+    chosen.max_members = 16;  // within the fuzzer's reach
     return chosen;
   }
 
@@ -117,20 +117,21 @@ class gossip_stage {
   void settle() {
     for (const auto& send : out_.packets) {
       const auto bytes = membership::encode(send.what, cluster());
-      expect(bytes.size() <= settings_.packet_bytes_max, "a packet keeps to its size");
+      expect(bytes.size() <= settings_.max_packet_bytes, "a packet keeps to its size");
       const auto back = membership::decode_packet(bytes, cluster());
       expect(back && back->updates == send.what.updates, "a node's own packet comes back as it was");
     }
     out_.clear();
     const auto& members = core_.members();
-    expect(members.size() <= settings_.members_max, "there are no more members than allowed");
+    expect(members.size() <= settings_.max_members, "there are no more members than allowed");
     const auto& now = core_.self().self;
     expect(now.node == self_.node && now.epoch >= self_.epoch, "a node stays who it is, or is its next life");
     expect(now.epoch.value <= membership::epoch_max, "others believe in a node's next life");
     self_ = now;
     expect(core_.self().who->name == "node-1", "nobody else names a node");
     expect(core_.self().document->services.size() == 2, "nobody else writes a node's document");
-    expect(core_.local_health() >= 0 && core_.local_health() <= settings_.health_max, "health is in bounds");
+    expect(core_.local_health() >= 0 && core_.local_health() <= settings_.max_local_health_multiplier,
+           "health is in bounds");
   }
 
   membership::options settings_ = settings();

@@ -45,7 +45,7 @@ void use_method(const reflection::method_view& method) {
     (void)reflection::copy_without_secrets(message.getRoot<capnp::AnyPointer>().asReader(), method.params,
                                            copy.getRoot<capnp::AnyPointer>(), 1u << 20);
   }
-  if (method.item) (void)reflection::to_json_line({}, *method.item);
+  if (method.result_item_type) (void)reflection::to_json_line({}, *method.result_item_type);
 }
 
 }  // namespace
@@ -62,7 +62,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     if (loaded)
       view = std::make_shared<const reflection::interface_view>(*std::move(loaded));
     else
-      expect_printable(loaded.error().text);
+      expect_printable(loaded.error().message);
   });
   if (!view) return 0;
   expect_printable(view->policy());

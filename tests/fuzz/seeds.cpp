@@ -85,13 +85,13 @@ bytes reply_frame() {
   wire::reply_envelope reply;
   reply.answers({7});
   reply.set_load({.in_flight = 3});
-  reply.results().initAs<wire::idl::Failure>().setText("results");
+  reply.results().initAs<wire::idl::Failure>().setMessage("results");
   return frame_of(reply.message());
 }
 
 bytes failure_frame() {
   wire::reply_envelope reply;
-  reply.fail({code::unavailable, wire::ending::refused, rpc::advice::may_retry, "not now"});
+  reply.fail({code::unavailable, wire::ending::refused, rpc::retry_advice::may_retry, "not now"});
   return frame_of(reply.message());
 }
 
@@ -149,15 +149,15 @@ membership::update about(std::uint8_t node, membership::state state = membership
   what.subject = {{node}, {10}};
   what.state = state;
   what.mode = membership::mode::ready;
-  what.who = membership::make_attributes("node-" + std::to_string(node), fuzz::address_of(node));
-  if (state == membership::state::suspect || state == membership::state::dead) what.accuser = {2};
+  what.attributes = membership::make_attributes("node-" + std::to_string(node), fuzz::address_of(node));
+  if (state == membership::state::suspect || state == membership::state::dead) what.reporter = {2};
   return what;
 }
 
 membership::update offering(std::uint8_t node) {
   auto what = about(node);
   what.registration_version = 1;
-  what.document = std::make_shared<const membership::registration>(
+  what.registration = std::make_shared<const membership::registration>(
       membership::registration{1, "zone-b", {{"shop.Cart", 1, 100}, {"shop.Search", 9, 10}}});
   return what;
 }

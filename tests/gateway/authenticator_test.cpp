@@ -33,14 +33,14 @@ constexpr const char* token_lines =
 struct guarded {
   guarded() {
     lab::host_bench(served, std::make_shared<lab::notes>());
-    served.ready();
+    served.mark_ready();
   }
   node_options options() const {
     auto made = lab::options_of("guarded");
     made.gateway.listen = "127.0.0.1:0";
     made.gateway.tokens = here.write("tokens", token_lines).string();
-    made.gateway.rpc = "127.0.0.1:0";
-    made.faults = fault_injection::allowed;
+    made.gateway.rpc_listen = "127.0.0.1:0";
+    made.allow_faults = true;
     return made;
   }
   http::answer echo(std::initializer_list<std::string> headers) const {
@@ -122,7 +122,7 @@ TEST_CASE("without tokens, an Authorization header is ignored and the caller is 
   options.gateway.listen = "127.0.0.1:0";
   node served(options);
   lab::host_bench(served, std::make_shared<lab::notes>());
-  served.ready();
+  served.mark_ready();
   for (const auto* header : {"Authorization: Basic YTpi", "Authorization: Bearer from-a-proxy"})
     CHECK(says(http::post(*served.gateway_address(), "/lab.Bench/about", "{}", {header}).body,
                R"("caller": "anonymous")"));
@@ -197,7 +197,7 @@ struct open_gateway {
   }
   void start() {
     lab::host_bench(served.emplace(options), std::make_shared<lab::notes>());
-    served->ready();
+    served->mark_ready();
   }
   /// The body and the status.
   std::string curl(const std::string& path, const std::string& more) const {
@@ -246,7 +246,7 @@ TEST_CASE("a certificate of the right authority tells a gateway who calls") {
     return "--cert " +
            it.here.write("shown", security::issue(by, {"lab", kind, "ann"}, 1h, now).value()).string() + " ";
   };
-  it.options.gateway.client_authority = it.here.write("roots", security::roots_in(authority)).string();
+  it.options.gateway.client_ca = it.here.write("roots", security::roots_in(authority)).string();
   it.start();
   CHECK(it.post("/lab.Bench/echo", showing("client", authority)).ends_with("200"));
   // The second connection would resume the first one's session.

@@ -19,13 +19,13 @@ namespace {
 struct small_budget {
   explicit small_budget(duration timeout = 30s) : served(options(timeout)) {
     lab::host_bench(served, notes);
-    served.ready();
+    served.mark_ready();
   }
   static node_options options(duration timeout) {
     auto made = lab::options_of("small-budget");
-    made.gateway.listen = made.gateway.rpc = "127.0.0.1:0";
-    made.gateway.address_buffer_max = 1u << 20;
-    made.gateway.write_timeout = made.gateway.body_within = timeout;
+    made.gateway.listen = made.gateway.rpc_listen = "127.0.0.1:0";
+    made.gateway.max_buffer_bytes_per_address = 1u << 20;
+    made.gateway.write_timeout = made.gateway.body_timeout = timeout;
     return made;
   }
   const endpoint& address() const { return *served.gateway_address(); }
@@ -86,7 +86,7 @@ TEST_CASE_FIXTURE(small_budget, "a client that does not read delays only large c
   const auto delayed =
       http::post(address(), "/lab.Bench/bulk", R"({"bytes": 300000})", {"Connect-Timeout-Ms: 1000"});
   CHECK(delayed.status == 429);
-  CHECK(delayed.body.find("gateway.address_buffer_max") != std::string::npos);
+  CHECK(delayed.body.find("gateway.max_buffer_bytes_per_address") != std::string::npos);
 }
 
 TEST_CASE("the write timeout closes a connection that is not read, and frees its memory") {

@@ -19,7 +19,7 @@ namespace {
 node_options with_gateway(const std::string& name) {
   auto options = lab::options_of(name);
   options.gateway.listen = "127.0.0.1:0";
-  options.gateway.origins = {"https://shop.example"};
+  options.gateway.cors_origins = {"https://shop.example"};
   return options;
 }
 
@@ -27,7 +27,7 @@ node_options with_gateway(const std::string& name) {
 struct counter {
   counter() {
     lab::host_bench(served, told);
-    served.ready();
+    served.mark_ready();
   }
   http::answer post(const std::string& method, const std::string& json,
                     std::initializer_list<std::string> headers = {}) const {
@@ -104,15 +104,15 @@ TEST_CASE(
   {
     node replica(lab::options_of("replica", {to_string(door.address())}));
     lab::host_bench(replica, std::make_shared<lab::notes>());
-    replica.ready();
+    replica.mark_ready();
     REQUIRE(lab::eventually([&] { return http::get(at, "/lab.Bench/echo").status == 200; }));
   }
   REQUIRE(lab::eventually([&] { return !is_ready(); }));
   for (int i = 0; i < 2; ++i)
     CHECK(http::get(at, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
   struct successor final : lab::AideService {};
-  door.host<successor>({.as = "lab.Bench"});
-  door.ready();
+  door.host<successor>({.name = "lab.Bench"});
+  door.mark_ready();
   CHECK(lab::eventually([&] { return http::get(at, "/lab.Bench/urgent").status == 501; }));
 }
 
@@ -138,7 +138,7 @@ TEST_CASE("a trace's state goes on with the calls of a handler") {
     client<lab::Bench> bench;
   };
   counter it;
-  it.served.host<relay>({.as = "lab.Relay"}, it.served.client<lab::Bench>());
+  it.served.host<relay>({.name = "lab.Relay"}, it.served.client<lab::Bench>());
   const auto said =
       http::get(*it.served.gateway_address(), "/lab.Relay/urgent",
                 {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});

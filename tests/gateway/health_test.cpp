@@ -20,16 +20,17 @@ using lab::eventually;
 namespace {
 
 struct probed_node {
-  explicit probed_node(const hosting& config, duration stuck_after = 1s) : server(options(stuck_after)) {
+  explicit probed_node(const service_config& config, duration stuck_timeout = 1s)
+      : server(options(stuck_timeout)) {
     lab::host_bench(server, notes, config);
-    server.ready();
+    server.mark_ready();
   }
   ~probed_node() { notes->release = true; }
 
-  static node_options options(duration stuck_after) {
+  static node_options options(duration stuck_timeout) {
     auto config = lab::options_of("probed");
-    config.gateway.metrics = "127.0.0.1:0";
-    config.server.stuck_after = stuck_after;
+    config.gateway.metrics_listen = "127.0.0.1:0";
+    config.server.stuck_timeout = stuck_timeout;
     return config;
   }
   http::answer get(const std::string& path) const { return http::get(*server.metrics_address(), path); }
@@ -52,7 +53,7 @@ struct probed_node {
 
 /// The stuck services of all members, as `troupe members` gets them from `observer`.
 std::string stuck_services_seen_by(const node& observer) {
-  const auto reply = observer.client<admin::Admin>().members().on(observer.self().node).wait();
+  const auto reply = observer.client<admin::Admin>().members().to_node(observer.self().node).wait();
   std::string names;
   for (const auto member : reply.value().getMembers())
     for (const auto service : member.getStuckServices()) names += service.cStr();
@@ -64,7 +65,7 @@ std::string stuck_services_seen_by(const node& observer) {
 TEST_CASE("a stuck service is not ready on any placement, and recovers when its handler returns") {
   std::list<probed_node> nodes;
   for (const auto where : {placement::pool, placement::thread, placement::event_loop})
-    nodes.emplace_back(hosting{.runs_on = where});
+    nodes.emplace_back(service_config{.runs_on = where});
   const node peer(lab::options_of("peer", {lab::address_of(nodes.front().server)}));
   for (const auto& each : nodes) each.block_one_handler();
   for (const auto& each : nodes) {
@@ -80,12 +81,12 @@ TEST_CASE("a stuck service is not ready on any placement, and recovers when its 
 }
 
 TEST_CASE("a service that is idle, busy, awaiting, or has a working instance left stays ready") {
-  constexpr auto stuck_after = 2s;
-  const probed_node idle({}, stuck_after), busy({}, stuck_after), awaiting({}, stuck_after);
-  const probed_node partly_stuck({.runs_on = placement::thread, .instances = 2}, stuck_after);
+  constexpr auto stuck_timeout = 2s;
+  const probed_node idle({}, stuck_timeout), busy({}, stuck_timeout), awaiting({}, stuck_timeout);
+  const probed_node partly_stuck({.runs_on = placement::thread, .instances = 2}, stuck_timeout);
   awaiting.bench.hold().then([](auto) {});
   partly_stuck.block_one_handler();
-  const auto end = std::chrono::steady_clock::now() + stuck_after + 1500ms;
+  const auto end = std::chrono::steady_clock::now() + stuck_timeout + 1500ms;
   while (std::chrono::steady_clock::now() < end) {
     busy.bench.block(100).then([](auto) {});
     for (const auto* each : {&idle, &busy, &awaiting, &partly_stuck}) REQUIRE(each->is_ready());
@@ -98,10 +99,10 @@ TEST_CASE("a service is not ready while its only replica drains") {
   std::vector<membership::member> members(1);
   members[0].state = membership::state::alive;
   members[0].mode = membership::mode::draining;
-  members[0].document.services.emplace_back().name = "lab.Bench";
+  members[0].registration.services.emplace_back().name = "lab.Bench";
   const auto draining = service_readiness(members, "lab.Bench");
   REQUIRE_FALSE(draining);
-  CHECK(draining.error().text.find("is draining") != std::string::npos);
+  CHECK(draining.error().message.find("is draining") != std::string::npos);
   members.push_back(members[0]);
   members[1].mode = membership::mode::ready;
   CHECK(service_readiness(members, "lab.Bench"));

@@ -21,13 +21,13 @@ struct besieged {
 
   static node_options bounded() {
     auto options = lab::options_of("besieged");
-    options.gateway.listen = options.gateway.rpc = options.gateway.metrics = "127.0.0.1:0";
-    options.gateway.body_max = 10'000;
-    options.gateway.body_within = std::chrono::milliseconds(200);
-    options.gateway.connections_max = 20;
-    options.gateway.calls_max = 2;
-    options.gateway.header_max = 2000;
-    options.gateway.header_within = std::chrono::seconds(2);
+    options.gateway.listen = options.gateway.rpc_listen = options.gateway.metrics_listen = "127.0.0.1:0";
+    options.gateway.max_body_bytes = 10'000;
+    options.gateway.body_timeout = std::chrono::milliseconds(200);
+    options.gateway.max_connections = 20;
+    options.gateway.max_calls = 2;
+    options.gateway.max_header_bytes = 2000;
+    options.gateway.header_timeout = std::chrono::seconds(2);
     return options;
   }
   std::shared_ptr<lab::notes> told = std::make_shared<lab::notes>();
@@ -148,7 +148,7 @@ TEST_CASE_FIXTURE(besieged, "short headers that take much memory to parse are re
     const auto responses = http::parsed(client.read_all());
     CHECK(responses.status == 200);
     CHECK(responses.body.find("HTTP/1.1 431") != std::string::npos);
-    CHECK(responses.body.find("gateway.header_max") != std::string::npos);
+    CHECK(responses.body.find("gateway.max_header_bytes") != std::string::npos);
   }
 }
 

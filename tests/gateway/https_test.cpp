@@ -81,12 +81,12 @@ struct https_gateway {
     options.gateway.listen = "127.0.0.1:0";
     options.gateway.certificate = secret.files().certificate;
     options.gateway.certificate_key = secret.files().key;
-    options.gateway.client_authority = secret.files().authority;
+    options.gateway.client_ca = secret.files().authority;
     options.log = {.level = "warn", .sink = log};
   }
   const node& start() {
     lab::host_bench(server.emplace(options), std::make_shared<lab::notes>());
-    server->ready();
+    server->mark_ready();
     return *server;
   }
   int count_warnings(const std::string& part) const {

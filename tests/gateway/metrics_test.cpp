@@ -16,11 +16,11 @@ namespace {
 struct measured {
   measured() {
     lab::host_bench(served, std::make_shared<lab::notes>());
-    served.ready();
+    served.mark_ready();
   }
   static node_options with_metrics() {
     auto options = lab::options_of("measured");
-    options.gateway.metrics = "127.0.0.1:0";
+    options.gateway.metrics_listen = "127.0.0.1:0";
     return options;
   }
   std::string scrape() const { return http::get(*served.metrics_address(), "/metrics").body; }
@@ -51,8 +51,9 @@ TEST_CASE_FIXTURE(measured, "calls are counted at both their ends, by method and
   for (const std::string end : {"client_call", "server_request"})
     CHECK(value_of(told, "troupe_" + end + R"(_duration_seconds_count{service="lab.Bench",method="echo"})") ==
           "3");
-  CHECK(value_of(told,
-                 R"(troupe_client_attempts_total{service="lab.Bench",replica="measured",fate="answered"})") ==
+  CHECK(value_of(
+            told,
+            R"(troupe_client_attempts_total{service="lab.Bench",replica="measured",outcome="responded"})") ==
         "4");
   CHECK(value_of(told, R"(troupe_members{state="alive"})") == "1");
 }

@@ -16,7 +16,7 @@ namespace {
 struct shown_node {
   shown_node() {
     lab::host_bench(served, told);
-    served.ready();
+    served.mark_ready();
   }
   http::answer get(const std::string& url) const { return http::get(*served.gateway_address(), url); }
 
@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(shown_node, "what happens to members is told as it happens") {
 TEST_CASE("who watches members hears that the node drains, and does not hold that up") {
   node watched(lab::options_of("watched"));
   const node watcher(lab::options_of("watcher", {lab::address_of(watched)}));
-  auto events = watcher.client<admin::Admin>().watch().on(watched.self().node).wait();
+  auto events = watcher.client<admin::Admin>().watch().to_node(watched.self().node).wait();
   REQUIRE(events);
   std::thread stopping([&] { watched.stop(); });
   std::string last;
@@ -90,8 +90,8 @@ TEST_CASE_FIXTURE(shown_node, "what is asked wrongly, or is an order, is refused
   CHECK(get("/api/drain").status == 404);
   CHECK(has(get("/api/nothing").body, "there are node, members, services"));
   CHECK(has(get("/api/node?node=elsewhere").body, "no node 'elsewhere' is there"));
-  const auto mistyped = get("/api/calls?message=%7B%22mst%22:1%7D");
+  const auto mistyped = get("/api/calls?message=%7B%22limt%22:1%7D");
   CHECK(mistyped.status == 400);
-  CHECK(has(mistyped.body, "did you mean 'most'"));
+  CHECK(has(mistyped.body, "did you mean 'limit'"));
   CHECK(http::post(*served.gateway_address(), "/api/members", "{}").status == 403);
 }

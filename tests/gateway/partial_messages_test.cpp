@@ -43,15 +43,15 @@ struct remote_replica {
     lab::host_bench(replica, notes);
     replica.host<sized_items>();
     replica.host<sized_receipts>();
-    replica.ready();
-    proxy.ready();
+    replica.mark_ready();
+    proxy.mark_ready();
     const auto first = proxy.client<lab::Bench>().echo("x").wait();
     REQUIRE(first);
   }
   static node_options proxy_options(const node& seed) {
     auto config = lab::options_of("proxy", {lab::address_of(seed)});
     config.gateway.listen = "127.0.0.1:0";
-    config.gateway.address_buffer_max = 1u << 20;
+    config.gateway.max_buffer_bytes_per_address = 1u << 20;
     return config;
   }
   /// Sends a POST from `source`, and returns the whole response.
@@ -64,10 +64,10 @@ struct remote_replica {
     return client.read_all();
   }
   std::uint64_t received_bytes() const {
-    const auto reply = proxy.client<admin::Admin>().links().on(proxy.self().node).wait();
+    const auto reply = proxy.client<admin::Admin>().connections().to_node(proxy.self().node).wait();
     REQUIRE(reply);
     std::uint64_t bytes = 0;
-    for (const auto link : reply->getLinks()) bytes += link.getReceivedBytes();
+    for (const auto link : reply->getConnections()) bytes += link.getReceivedBytes();
     return bytes;
   }
 
@@ -90,7 +90,7 @@ TEST_CASE_FIXTURE(remote_replica, "a message that does not fit is dropped before
                 "octet-stream", "x");
   };
   const auto is_dropped = [](const std::string& response) {
-    return response.find("raise gateway.address_buffer_max") != std::string::npos;
+    return response.find("raise gateway.max_buffer_bytes_per_address") != std::string::npos;
   };
   http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
   stalled.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(remote_replica,
   const auto large = call(1'000'000);
   REQUIRE_FALSE(large);
   CHECK(large.error().code == code::resource_exhausted);
-  CHECK(large.error().text.starts_with("too large"));
+  CHECK(large.error().message.starts_with("too large"));
   CHECK(large.error().may_have_executed);
   CHECK(large.error().attempts.size() == 1);
   const auto small = call(1'000);

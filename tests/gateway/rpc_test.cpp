@@ -25,12 +25,12 @@ namespace {
 struct rpc_caller {
   static node_options with_rpc() {
     auto options = lab::options_of("counter");
-    options.gateway.rpc = "127.0.0.1:0";
+    options.gateway.rpc_listen = "127.0.0.1:0";
     return options;
   }
   rpc_caller() {
     lab::host_bench(served, told);
-    served.ready();
+    served.mark_ready();
   }
   capnp::Capability::Client service(const char* name) {
     auto asked = gateway.serviceRequest();
@@ -65,8 +65,8 @@ TEST_CASE_FIXTURE(rpc_caller, "a service is called as its own interface, before 
   CHECK(names.getNames()[0] == "lab.Bench");
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "gateway.body_max limits requests, but not responses") {
-  const auto too_large = static_cast<capnp::uint>(with_rpc().gateway.body_max + 1000);
+TEST_CASE_FIXTURE(rpc_caller, "gateway.max_body_bytes limits requests, but not responses") {
+  const auto too_large = static_cast<capnp::uint>(with_rpc().gateway.max_body_bytes + 1000);
   auto bench = service("lab.Bench").castAs<lab::Bench>();
   auto download = bench.bulkRequest();
   download.setBytes(too_large);

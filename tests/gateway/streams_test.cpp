@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(delivery, "bytes of a body are a stream of parameters, as many
   const std::string photo = "put?message=%7B%22name%22:%22photo%22%7D";
   const std::string bytes = "application/octet-stream";
   std::string pixels;
-  pixels.resize(10'000'000, 'x');  // more than gateway.body_max
+  pixels.resize(10'000'000, 'x');  // more than gateway.max_body_bytes
   const auto taken = upload(photo, bytes, pixels);
   CHECK(taken.status == 200);
   CHECK_MESSAGE(taken.body.find(R"("name": "photo")") != std::string::npos, taken.body);
@@ -187,7 +187,7 @@ TEST_CASE("what open streams keep in memory is limited for each address") {
     first_item = "!\"}";
   }
   auto config = delivery::options();
-  config.gateway.address_buffer_max = 1u << 20;
+  config.gateway.max_buffer_bytes_per_address = 1u << 20;
   const delivery fixture(config);
   std::vector<std::unique_ptr<http::connection>> streams;
   const auto open = [&](const char* source) {
@@ -200,6 +200,6 @@ TEST_CASE("what open streams keep in memory is limited for each address") {
   do response = open("127.0.0.2");
   while (response.find(first_item) != std::string::npos && streams.size() < 20);
   CHECK(streams.size() > 5);
-  CHECK(response.find("gateway.address_buffer_max") != std::string::npos);
+  CHECK(response.find("gateway.max_buffer_bytes_per_address") != std::string::npos);
   CHECK(open("127.0.0.3").find(first_item) != std::string::npos);
 }

@@ -25,11 +25,11 @@ const auto followed = *trace_context::parse("00-0af7651916cd43dd8448eb211c80319c
 struct traced {
   traced() {
     lab::host_bench(*served, std::make_shared<lab::notes>());
-    served->ready();
+    served->mark_ready();
   }
   node_options with_traces() const {
     auto options = lab::options_of("traced-1");
-    options.gateway.traces = to.url();
+    options.gateway.otlp_endpoint = to.url();
     return options;
   }
   std::vector<nlohmann::json> spans(std::size_t at_least) {
@@ -50,7 +50,7 @@ std::string attribute(const nlohmann::json& of, const std::string& key) {
 }  // namespace
 
 TEST_CASE_FIXTURE(traced, "a call of a sampled trace is two spans: its caller's, and its server's below it") {
-  REQUIRE(served->client<lab::Bench>().echo("x").traced(followed).wait());
+  REQUIRE(served->client<lab::Bench>().echo("x").parent_trace(followed).wait());
   const auto all = spans(2);
   REQUIRE(all.size() == 2);
   const auto& call = all[0];
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(traced, "a call of a sampled trace is two spans: its caller's,
   }
   CHECK(call.at("parentSpanId") == "b7ad6b7169203331");
   CHECK(call.at("kind") == 3);
-  CHECK(attribute(call, "troupe.why_chosen") == "nobody else could take it");
+  CHECK(attribute(call, "troupe.pick_reason") == "nobody else could take it");
   CHECK(request.at("parentSpanId") == call.at("spanId"));
   CHECK(request.at("kind") == 2);
   const auto micros = [](const nlohmann::json& of, const char* which) {
@@ -90,11 +90,11 @@ TEST_CASE_FIXTURE(traced,
                   "spans wait for a collector that is away, and the last ones leave as the node ends") {
   to.answer(503);
   const auto bench = served->client<lab::Bench>();
-  REQUIRE(bench.echo("while it is away").traced(followed).wait());
+  REQUIRE(bench.echo("while it is away").parent_trace(followed).wait());
   std::this_thread::sleep_for(1200ms);  // it is asked about once a second
   CHECK(to.spans().empty());
   to.answer(200);
-  REQUIRE(bench.echo("the last").traced(followed).wait());
+  REQUIRE(bench.echo("the last").parent_trace(followed).wait());
   served.reset();
   CHECK(to.spans().size() == 4);
 }
@@ -106,7 +106,7 @@ TEST_CASE_FIXTURE(traced, "what is sent is what OpenTelemetry's schema says") {
     return;
   }
   const auto bench = served->client<lab::Bench>();
-  REQUIRE(bench.echo("x").traced(followed).wait());
+  REQUIRE(bench.echo("x").parent_trace(followed).wait());
   REQUIRE(!bench.fail("exception").wait());
   const auto count = spans(4).size();
   const scratch_folder here;
@@ -126,12 +126,12 @@ TEST_CASE_FIXTURE(traced, "what is sent is what OpenTelemetry's schema says") {
 
 TEST_CASE("a collector URL that the HTTP client rejects does not end the gateway") {
   auto options = lab::options_of("traced-1");
-  options.gateway.metrics = "127.0.0.1:0";
-  options.gateway.traces = "http://127.0.0.1:1/v1/traces#fragment";
+  options.gateway.metrics_listen = "127.0.0.1:0";
+  options.gateway.otlp_endpoint = "http://127.0.0.1:1/v1/traces#fragment";
   node served(options);
   lab::host_bench(served, std::make_shared<lab::notes>());
-  served.ready();
-  REQUIRE(served.client<lab::Bench>().echo("x").traced(followed).wait());
+  served.mark_ready();
+  REQUIRE(served.client<lab::Bench>().echo("x").parent_trace(followed).wait());
   std::this_thread::sleep_for(1200ms);  // spans are exported about once a second
   CHECK(http::get(*served.metrics_address(), "/live").status == 200);
 }
@@ -142,15 +142,16 @@ TEST_CASE("during a drain, probes, metrics and trace export work, and new calls 
   SUBCASE("waiting for a request from another node") {}
   collector receiver;
   auto options = lab::options_of("traced-1");
-  options.gateway.listen = options.gateway.metrics = "127.0.0.1:0";
-  options.gateway.traces = receiver.url();
+  options.gateway.listen = options.gateway.metrics_listen = "127.0.0.1:0";
+  options.gateway.otlp_endpoint = receiver.url();
   node served(options);
   const auto notes = std::make_shared<lab::notes>();
   lab::host_bench(served, notes);
-  served.ready();
+  served.mark_ready();
   node caller(lab::options_of("caller", {lab::address_of(served)}));
   auto answered = std::async(std::launch::async, [&] {
-    if (!by_gateway) return static_cast<bool>(caller.client<lab::Bench>().hold().traced(followed).wait());
+    if (!by_gateway)
+      return static_cast<bool>(caller.client<lab::Bench>().hold().parent_trace(followed).wait());
     return http::get(*served.gateway_address(), "/lab.Bench/hold",
                      {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
                .status == 200;

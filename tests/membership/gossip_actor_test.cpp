@@ -52,8 +52,8 @@ class seeker {
   explicit seeker(const std::shared_ptr<directory>& names) : engine_(1), shared_(environment_of(engine_)) {
     gossip_options options;
     options.core = membership::options::local();
-    options.core.join_retry = 20ms;
-    options.periods.resolve_period = 20ms;
+    options.core.join_retry_interval = 20ms;
+    options.periods.resolve_interval = 20ms;
     options.seeds = {"seeds.example:7000"};
     options.resolve = [names](const std::string& name) { return (*names)(name); };
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));

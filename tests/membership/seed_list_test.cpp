@@ -110,7 +110,7 @@ TEST_CASE("there is no hope once each node has failed, however many ways to say 
   CHECK_FALSE(seeds.problem());
   seeds.failed(at("10.0.0.9:7000"), {code::unauthenticated, "it has another key"});
   REQUIRE(seeds.problem());
-  CHECK(seeds.problem()->text == "10.0.0.9:7000 refuses this node: it has another key");
+  CHECK(seeds.problem()->message == "10.0.0.9:7000 refuses this node: it has another key");
 }
 
 TEST_CASE("a refusal by one is none while another one is silent, who may take this node in") {

@@ -48,7 +48,7 @@ TEST_CASE("a message of many segments, larger than what is copied, arrives whole
 
 TEST_CASE("a link refuses above its high-water mark and takes frames again below the low one") {
   loop_fixture where;
-  const link_limits limits{.high_water = 1u << 20, .low_water = 256u << 10};
+  const connection_limits limits{.high_watermark = 1u << 20, .low_watermark = 256u << 10};
   pair_of_links pair(where, limits);
   where.on_loop([&] { pair.b->pause_reading(); });
   int taken = 0;
@@ -59,8 +59,8 @@ TEST_CASE("a link refuses above its high-water mark and takes frames again below
   CHECK(where.on_loop([&] { return pair.a->congested(); }));
   CHECK(pair.at_a.congested == std::vector{true});
   const auto queued = where.on_loop([&] { return pair.a->queued_bytes(); });
-  CHECK(queued > limits.high_water);
-  CHECK(queued < limits.high_water + 9000);
+  CHECK(queued > limits.high_watermark);
+  CHECK(queued < limits.high_watermark + 9000);
   // What must be said is taken all the same.
   CHECK(where.on_loop([&] { return send_bytes(*pair.a, 8000, 1, connection::when_full::append); }) ==
         connection::sent::yes);
@@ -73,7 +73,7 @@ TEST_CASE("a link refuses above its high-water mark and takes frames again below
 
 TEST_CASE("a turn that sends more than the mark does not congest a link whose peer keeps up") {
   loop_fixture where;
-  const link_limits limits{.high_water = 64u << 10, .low_water = 16u << 10};
+  const connection_limits limits{.high_watermark = 64u << 10, .low_watermark = 16u << 10};
   pair_of_links pair(where, limits);
   where.on_loop([&] {
     // More than the mark, less than the kernel takes.
@@ -106,7 +106,7 @@ TEST_CASE("a short message waits for no long one, whichever way they go") {
 
 TEST_CASE("an accepted link is congested by long answers, until half of what it may hold has left") {
   loop_fixture where;
-  pair_of_links pair(where, {.long_high_water = 8u << 20});
+  pair_of_links pair(where, {.chunked_high_watermark = 8u << 20});
   const auto answer = std::make_shared<capnp::MallocMessageBuilder>(64);
   make_item(*answer, 1'000'000, 7);
   where.on_loop([&] {

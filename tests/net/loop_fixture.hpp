@@ -124,7 +124,7 @@ inline long item_size(const wire::frame& what, std::uint8_t mark) {
 
 /// Two links over one connection, on one loop.
 struct pair_of_links {
-  explicit pair_of_links(loop_fixture& on, const link_limits& limits = {},
+  explicit pair_of_links(loop_fixture& on, const connection_limits& limits = {},
                          connector::connection_factory make = connector::make_tcp_connection)
       : where(on) {
     const connector both(where.loop(), limits, std::move(make));

@@ -12,7 +12,7 @@ TEST_CASE("a port in use and a foreign address are refused by name") {
   const auto second = listen_on(first->bound);
   REQUIRE_FALSE(second);
   CHECK(second.error().code == code::already_exists);
-  CHECK(second.error().text.find(to_string(first->bound)) != std::string::npos);
+  CHECK(second.error().message.find(to_string(first->bound)) != std::string::npos);
   const auto foreign = listen_on(*parse_endpoint("192.0.2.1:0"));
   REQUIRE_FALSE(foreign);
   CHECK(foreign.error().code == code::invalid_argument);

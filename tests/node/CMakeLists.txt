@@ -28,4 +28,4 @@ add_test(NAME node_private COMMAND troupe_test_node "--source-file=*hostile_test
   "--test-case-exclude=UDP*,*good for one sync*,*accepts and then says nothing*")
 troupe_limit_test(node_private SECONDS 120)
 set_tests_properties(node_private PROPERTIES
-  ENVIRONMENT "TROUPE_GOSSIP_KEY=AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")
+  ENVIRONMENT "TROUPE_CLUSTER_KEY=AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")

@@ -38,12 +38,12 @@ bool is_allowed(const std::string& principal, const std::string& method) {
   if (method == "restart") return is("node:server");
   if (method == "forAnonymous" || method == "unrestricted") return true;
   static const std::set<std::string> public_admin_methods = {
-      "node", "members", "services", "describe", "explain", "links", "events", "mayCall", "watch"};
+      "node", "members", "services", "describe", "explain", "connections", "events", "mayCall", "watch"};
   return public_admin_methods.contains(method) || is("operator:");
 }
 
 void describe_caller(context& ctx, guard::Caller::Builder results) {
-  results.setPrincipal(ctx.caller_shown() != nullptr ? short_name(*ctx.caller_shown()) : "");
+  results.setPrincipal(ctx.peer_identity() != nullptr ? short_name(*ctx.peer_identity()) : "");
   results.setForwardedBy(ctx.forwarded_by());
   results.setCriticality(static_cast<std::uint8_t>(ctx.criticality()));
   results.setLevel(troupe::internal::context_access::request(ctx).assigned_level().value);
@@ -127,7 +127,7 @@ struct cluster {
     for (const std::string principal : {"client:clerk", "client:low", "operator:ann"})
       lines += principal + " " + token_of(principal) + "\n";
     options.gateway = {.listen = "127.0.0.1:0",
-                       .rpc = "127.0.0.1:0",
+                       .rpc_listen = "127.0.0.1:0",
                        .tokens = folder.write(name, lines).string(),
                        .allow_anonymous = true};
     return options;
@@ -143,13 +143,13 @@ struct cluster {
   void host_services() {
     server.host<vault>({}, gate);
     server.host_virtual<box>(open_store("memory"));
-    server.ready();
+    server.mark_ready();
     REQUIRE(lab::eventually(
         [&] { return static_cast<bool>(server.client<guard::Box>().unrestricted("").wait()); }));
   }
   std::unique_ptr<node> join(const std::string& name) const {
     auto member = std::make_unique<node>(options_of(name, lab::address_of(server)));
-    member->ready();
+    member->mark_ready();
     REQUIRE(lab::eventually(
         [&] { return static_cast<bool>(member->client<guard::Box>().unrestricted("").wait()); }));
     return member;
@@ -244,7 +244,7 @@ void check_http(const node& gateway, const std::string& principal) {
       CHECK(response.body.find(R"("principal": ")" + principal + R"(", "forwardedBy": ")" + gateway.name()) !=
             std::string::npos);
   });
-  for (const std::string method : {"node", "members", "links", "calls", "explainCall", "trace"}) {
+  for (const std::string method : {"node", "members", "connections", "calls", "explainCall", "trace"}) {
     const auto response = get_as(gateway, principal, "/api/" + method + "?node=server");
     CHECK_MESSAGE((response.status != 403) == is_allowed(principal, method), principal, " reads ", method);
   }
@@ -354,7 +354,7 @@ TEST_CASE("a gateway sends no call to a release that would authorize the gateway
   options.features = options.features.without(wire::feature::impersonation);
   node old(options);
   old.host<vault>({}, std::make_shared<construction_gate>());
-  old.ready();
+  old.mark_ready();
   options = lab::options_of("gateway", {lab::address_of(old)});
   options.gateway.listen = "127.0.0.1:0";
   const node gateway(options);
@@ -425,7 +425,7 @@ TEST_CASE("an external caller cannot raise its criticality or choose its sheddin
     const auto attempt =
         link.send({interface.service, interface.id, 0}, [&](wire::idl::Request::Builder request) {
           request.setCriticality(static_cast<std::uint8_t>(criticality));
-          request.setLevel(255);
+          request.setSheddingPriority(255);
         });
     return link.reply_to(attempt).results.getAs<guard::Caller>();
   };
@@ -457,16 +457,17 @@ TEST_CASE(
   options.trust.allow = {"Admin.drain: operator:ann"};
   options.log = {.level = "warn", .sink = nodes.log};
   node caller(options);
-  caller.ready();
+  caller.mark_ready();
   CHECK(nodes.has_logged(
       "the allow rule for Admin.drain matches no method of this node; did you mean troupe.Admin.drain?"));
   CHECK(nodes.has_logged("the served_by rule for troupe.Admn matches no service"));
   REQUIRE(lab::eventually([&] { return nodes.has_logged("node rogue advertises guard.Vault"); }));
   REQUIRE(lab::eventually([&] {
-    return static_cast<bool>(caller.client<guard::Vault>().byInterface().on(nodes.server.self().node).wait());
+    return static_cast<bool>(
+        caller.client<guard::Vault>().byInterface().to_node(nodes.server.self().node).wait());
   }));
   CHECK(lab::servers_known(caller, "guard.Vault") == 1);
-  CHECK_FALSE(caller.client<guard::Vault>().byInterface().on(rogue->self().node).within(200ms).wait());
+  CHECK_FALSE(caller.client<guard::Vault>().byInterface().to_node(rogue->self().node).timeout(200ms).wait());
   CHECK_THROWS_WITH(caller.host<vault>({}, nodes.gate),
                     doctest::Contains("node:peer may not serve guard.Vault"));
   options.trust.certificate.clear();

@@ -51,7 +51,7 @@ TEST_CASE("certificates and their root are replaced while calls run, and none fa
   for (const std::string name : {"n0", "n1", "n2"}) {
     nodes.push_back(std::make_unique<node>(files.options(name, files.issue(old, node_named(name)), seed)));
     lab::host_bench(*nodes.back(), told);
-    nodes.back()->ready();
+    nodes.back()->mark_ready();
     seed = lab::address_of(*nodes[0]);
   }
   const auto client_of = [&](const std::string& signer, const std::string& others) {
@@ -92,7 +92,7 @@ TEST_CASE("a running node keeps its certificate where the new one would cut it o
   const auto file = files.issue(root, node_named("n0"));
   node first(files.options("n0", file));
   lab::host_bench(first, std::make_shared<lab::notes>());
-  first.ready();
+  first.mark_ready();
   const auto lets_in = [&] {
     return refusal_of(files.options("", files.issue(root, {"lab", "client", "web"})), lab::address_of(first))
         .empty();
@@ -124,7 +124,7 @@ TEST_CASE("a node follows the updates of a Secret, except one whose key and cert
                        doctest::Contains("no certificate of its private key"), start_error);
   secret.update(own.key_pem, own.pem, old_ca.pem);
   node server(options_for("n0", secret));
-  server.ready();
+  server.mark_ready();
   const auto admits = [&](const test::test_certificate& ca) {
     const auto client = ca.issue({"URI:spiffe://lab/client/web"});
     test::secret_volume client_secret;
@@ -146,7 +146,7 @@ TEST_CASE("who shows no certificate, or somebody else's, gets in nowhere and hea
   const auto root = make_root();
   const auto file = files.issue(root, node_named("n0"));
   node first(files.options("n0", file));
-  first.ready();
+  first.mark_ready();
   const auto seed = lab::address_of(first);
   CHECK(tells(refusal_of(files.options("", ""), seed), "give this node a certificate, too"));
   CHECK(tells(refusal_of(files.options("", file), seed), "shows the certificate of spiffe://lab/node/n0"));
@@ -156,7 +156,7 @@ TEST_CASE("who shows no certificate, or somebody else's, gets in nowhere and hea
   CHECK_THROWS_WITH_AS(node(files.options("n1", file)), doctest::Contains("is that of spiffe://lab/node/n0"),
                        start_error);
   auto keyless = files.options("n0", file);
-  keyless.gossip_key.clear();
+  keyless.cluster_key.clear();
   CHECK_THROWS_WITH_AS(node{keyless}, doctest::Contains("needs the cluster's key as well"), start_error);
 }
 
@@ -169,7 +169,7 @@ TEST_CASE("who may call what follows from rules, and orders are for operators") 
   options.trust.roles = {"clerk: operator:ann"};
   node served(options);
   lab::host_bench(served, told);
-  served.ready();
+  served.mark_ready();
   const auto as = [&](const char* kind, const char* name) {
     return connect(lab::address_of(served), files.options("", files.issue(root, {"lab", kind, name})));
   };
@@ -180,7 +180,7 @@ TEST_CASE("who may call what follows from rules, and orders are for operators") 
   const auto drains = [&](const node& from) {
     const auto reply = from.client<admin::Admin>()
                            .join([](auto params) { params.initSeeds(0); })
-                           .on(served.self().node)
+                           .to_node(served.self().node)
                            .wait();
     return reply ? code::ok : reply.error().code;
   };
@@ -193,7 +193,7 @@ TEST_CASE("who may call what follows from rules, and orders are for operators") 
   CHECK(told->executed == 2);
   const auto refused = other.client<lab::Bench>().echo("x").wait();
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().text ==
+  CHECK(refused.error().message ==
         "client:other may not call lab.Bench.echo: not listed in the allow rule "
         "'lab.Bench.echo: client:web role:clerk'");
   CHECK(other.client<lab::Bench>().about("").wait());  // nobody has a rule for it
@@ -201,7 +201,7 @@ TEST_CASE("who may call what follows from rules, and orders are for operators") 
   CHECK(drains(ann) == code::ok);
   const auto may = [&](const char* who, const char* method) {
     const auto reply =
-        web.client<admin::Admin>().mayCall(who, "lab.Bench", method).on(served.self().node).wait();
+        web.client<admin::Admin>().mayCall(who, "lab.Bench", method).to_node(served.self().node).wait();
     return reply && reply->getAllowed();
   };
   CHECK(may("client:web", "echo"));
@@ -230,9 +230,9 @@ TEST_CASE("a client needs no key, is called what it has shown, and gets in until
   node served(files.options("", files.issue(root, node_named("n0"))));
   CHECK(served.name() == "n0");  // as its certificate says
   lab::host_bench(served, std::make_shared<lab::notes>());
-  served.ready();
+  served.mark_ready();
   auto options = files.options("n0", files.issue(root, {"lab", "client", "web"}, "", 3s));
-  options.gossip_key.clear();
+  options.cluster_key.clear();
   const auto web = connect(lab::address_of(served), options);
   const auto reply = web.client<lab::Bench>().about("").wait();
   REQUIRE_MESSAGE(reply, reply.error().explain());
@@ -253,7 +253,7 @@ TEST_CASE("a certificate speaks for nobody else: neither as another node, nor fo
     thief.say(wire::hello{.cluster = "lab", .from = {victim, {1}}, .name = "n1"});
     const auto answer = thief.hear();
     REQUIRE(answer);
-    CHECK(tells(wire::read_welcome(*answer).error().text, "claims to be another node"));
+    CHECK(tells(wire::read_welcome(*answer).error().message, "claims to be another node"));
   }
   const principal web{"lab", "client", "web"};
   const auto calling_itself = [&](node_id id) {
@@ -268,7 +268,7 @@ TEST_CASE("a certificate speaks for nobody else: neither as another node, nor fo
       thief.say(calling_itself(id));
       const auto answer = thief.hear();
       REQUIRE(answer);
-      CHECK(tells(wire::read_welcome(*answer).error().text, "claims to be another"));
+      CHECK(tells(wire::read_welcome(*answer).error().message, "claims to be another"));
     }
   }
   const auto is_cut_for = [&](const membership::sync_message& what) {

@@ -23,23 +23,24 @@ namespace {
 
 /// Two nodes that serve the same, and one that calls.
 struct trio {
-  /// `age_max`: of the links that calls are made on.
-  explicit trio(duration drain_limit = 20s, duration age_max = 12h) {
+  /// `max_connection_age`: of the links that calls are made on.
+  explicit trio(duration drain_timeout = 20s, duration max_connection_age = 12h) {
     for (const auto* name : {"one", "two"}) {
       auto options = lab::options_of(name);
-      options.drain_limit = drain_limit;
+      options.drain_timeout = drain_timeout;
       if (!servers.empty()) options.join = {lab::address_of(*servers[0])};
       servers.push_back(std::make_unique<node>(options));
       lab::host_bench(*servers.back(), told);
     }
     auto options = lab::options_of("caller", {lab::address_of(*servers[0])});
-    options.links.age_max = age_max;
+    options.connections.max_connection_age = max_connection_age;
     caller = std::make_unique<node>(options);
     REQUIRE(eventually([&] { return lab::servers_known(*caller, "lab.Bench") == 2; }));
     bench = std::make_unique<client<lab::Bench>>(caller->client<lab::Bench>());
     // Every link is up before a test begins.
     for (const auto& each : servers)
-      REQUIRE(eventually([&] { return static_cast<bool>(bench->echo("x").on(each->self().node).wait()); }));
+      REQUIRE(
+          eventually([&] { return static_cast<bool>(bench->echo("x").to_node(each->self().node).wait()); }));
     told->executed = 0;
   }
   node& named(const std::string& name) { return *servers[name == "one" ? 0 : 1]; }
@@ -121,7 +122,7 @@ TEST_CASE("a safe call fails over when its link breaks, under the same call id")
   CHECK(all.told->attempts[1].second == 2);
 }
 
-TEST_CASE("an unsafe call whose link breaks fails as UNAVAILABLE and is executed once") {
+TEST_CASE("a non-idempotent call whose link breaks fails as UNAVAILABLE and is executed once") {
   trio all;
   // Both get some: by its score, one that was slow to warm up may get none.
   REQUIRE(all.caller->set_policy("lab.Bench", balancing::policy_kind::round_robin));
@@ -174,10 +175,10 @@ TEST_CASE("old links give their place to new ones, and no call is lost by that")
   for (int i = 0; i < 20; ++i) held.push_back(begin(all.bench->charge(1)));
   REQUIRE(eventually([&] { return all.told->executed == 20; }));
   const auto accepted = [&](const node& by) {
-    const auto told = by.client<admin::Admin>().links().on(by.self().node).wait();
+    const auto told = by.client<admin::Admin>().connections().to_node(by.self().node).wait();
     REQUIRE(told);
     for (const auto each : told->getCounters())
-      if (each.getName() == "links_accepted") return each.getValue();
+      if (each.getName() == "connections_accepted") return each.getValue();
     return std::uint64_t{0};
   };
   const auto before = accepted(*all.servers[0]);
@@ -199,7 +200,7 @@ TEST_CASE("old links give their place to new ones, and no call is lost by that")
 
 TEST_CASE("a draining node finishes what it has while new calls go elsewhere") {
   trio all;
-  auto slow = begin(all.bench->hold().on(all.servers[0]->self().node));
+  auto slow = begin(all.bench->hold().to_node(all.servers[0]->self().node));
   REQUIRE(eventually([&] { return all.told->executed == 1; }));
   auto stopped = std::async(std::launch::async, [&] { return all.servers[0]->stop(); });
   int here = 0;
@@ -235,7 +236,7 @@ TEST_CASE("a safe call that a stopping node gives up goes on elsewhere") {
 TEST_CASE("stopping ends what does not end by itself, with an error") {
   const auto told = std::make_shared<lab::notes>();
   auto options = lab::options_of("server");
-  options.drain_limit = 50ms;
+  options.drain_timeout = 50ms;
   node server(options);
   lab::host_bench(server, told);
   node caller(lab::options_of("caller", {lab::address_of(server)}));
@@ -249,7 +250,7 @@ TEST_CASE("stopping ends what does not end by itself, with an error") {
   CHECK(ended.how != code::ok);
   CHECK(from_inside.get().how != code::ok);
   CHECK(told->destroyed == 1);
-  CHECK(server.client<lab::Bench>().echo("too late").wait().error().text == "this node has stopped");
+  CHECK(server.client<lab::Bench>().echo("too late").wait().error().message == "this node has stopped");
   // And the caller's own end ends its calls.
   auto nobody = begin(bench.charge(3));
   (void)caller.stop();
@@ -262,7 +263,7 @@ TEST_CASE("a node whose workers are all stuck is seen so by the others, and well
   options.pool_threads = 2;
   node stuck(options);
   for (const auto* name : {"one", "two"})
-    lab::host_bench(stuck, told, {.runs_on = placement::pool, .as = name});
+    lab::host_bench(stuck, told, {.runs_on = placement::pool, .name = name});
   node other(lab::options_of("other", {lab::address_of(stuck)}));
   REQUIRE(eventually([&] { return lab::servers_known(other, "one") == 1; }));
   const auto seen = [&] {
@@ -272,7 +273,7 @@ TEST_CASE("a node whose workers are all stuck is seen so by the others, and well
   };
   CHECK(seen() == 0);
   const auto block = [&](const char* service) {
-    other.client<lab::Bench>(service).block(lab::bench::until_released).within(1min).then([](auto) {});
+    other.client<lab::Bench>(service).block(lab::bench::until_released).timeout(1min).then([](auto) {});
   };
   // One of two is no trouble: the other one takes what comes.
   block("one");
@@ -292,7 +293,7 @@ TEST_CASE("the admin service tells all about its node") {
   auto& one = *all.servers[0];
   const auto id = one.self().node;
   const auto admin = all.caller->client<admin::Admin>();
-  const auto self = admin.node().on(id).wait();
+  const auto self = admin.node().to_node(id).wait();
   REQUIRE(self);
   CHECK(self->getNode().getName() == "one");
   CHECK(self->getNode().getCluster() == "lab");
@@ -300,31 +301,31 @@ TEST_CASE("the admin service tells all about its node") {
   CHECK(self->getNode().getAddress() == lab::address_of(one));
   CHECK(self->getNode().getPid() == static_cast<std::uint32_t>(::getpid()));
   CHECK(self->getNode().getVersion().size() > 0);
-  const auto members = admin.members().on(id).wait();
+  const auto members = admin.members().to_node(id).wait();
   REQUIRE(members);
   REQUIRE(members->getMembers().size() == 3);
   for (const auto member : members->getMembers()) CHECK(member.getState() == "alive");
-  const auto services = admin.services().on(id).wait();
+  const auto services = admin.services().to_node(id).wait();
   REQUIRE(services);
   CHECK(services->getServices().size() == 2);
-  const auto described = admin.describe("lab.Bench").on(id).wait();
+  const auto described = admin.describe("lab.Bench").to_node(id).wait();
   REQUIRE(described);
   CHECK(described->getInterfaceId() == lab::BenchService::descriptor().id);
   CHECK(described->getNodes().size() > 20);
-  CHECK(admin.describe("lab.Nothing").on(id).wait().error().code == code::not_found);
+  CHECK(admin.describe("lab.Nothing").to_node(id).wait().error().code == code::not_found);
   const auto explained =
-      admin.explain("lab.Bench", admin::ANY_METHOD, false, 0).on(all.caller->self().node).wait();
+      admin.explain("lab.Bench", admin::ANY_METHOD, false, 0).to_node(all.caller->self().node).wait();
   REQUIRE(explained);
   CHECK(explained->getExplanation().getCandidates().size() == 2);
   CHECK(explained->getExplanation().getCandidates()[0].getTerms().size() > 2);
-  CHECK(admin.explain("lab.Nothing", admin::ANY_METHOD, false, 0).on(id).wait().error().code ==
+  CHECK(admin.explain("lab.Nothing", admin::ANY_METHOD, false, 0).to_node(id).wait().error().code ==
         code::not_found);
-  const auto links = admin.links().on(id).wait();
+  const auto links = admin.connections().to_node(id).wait();
   REQUIRE(links);
-  CHECK(links->getLinks().size() >= 1);
+  CHECK(links->getConnections().size() >= 1);
   CHECK(links->getCounters().size() > 20);
-  CHECK(admin.explainCall("nonsense").on(id).wait().error().code == code::invalid_argument);
-  const auto past = admin.events(0).on(id).wait();
+  CHECK(admin.explainCall("nonsense").to_node(id).wait().error().code == code::invalid_argument);
+  const auto past = admin.events(0).to_node(id).wait();
   REQUIRE(past);
   REQUIRE(past->getEvents().size() >= 2);
   CHECK(past->getEvents().size() == past->getLast());
@@ -335,7 +336,7 @@ TEST_CASE("the admin service tells all about its node") {
     if (event.getKind() == "joined") joined.insert(event.getName().cStr());
   }
   CHECK(joined == std::set<std::string>{"two", "caller"});
-  const auto later = admin.events(past->getLast()).on(id).wait();
+  const auto later = admin.events(past->getLast()).to_node(id).wait();
   REQUIRE(later);
   CHECK(later->getEvents().size() == 0);
 }
@@ -345,26 +346,26 @@ TEST_CASE("the admin service steers its node: policies, seeds, and when it is to
   auto& one = *all.servers[0];
   const auto id = one.self().node;
   const auto admin = all.caller->client<admin::Admin>();
-  CHECK(admin.fault("lab.Bench", 0, 0, 0).on(id).wait().error().code == code::failed_precondition);
+  CHECK(admin.fault("lab.Bench", 0, 0, 0).to_node(id).wait().error().code == code::failed_precondition);
   const auto set_policy = [&](const char* service, const char* name) {
     return admin
         .policy([&](auto to) {
           to.setService(service);
           to.setName(name);
         })
-        .on(id)
+        .to_node(id)
         .wait();
   };
   CHECK(set_policy("lab.Bench", "round_robin"));
   CHECK(set_policy("lab.Bench", "best").error().code == code::invalid_argument);
   CHECK(set_policy("lab.Nothing", "random").error().code == code::not_found);
   const auto join = [&](const char* seed) {
-    return admin.join([&](auto to) { to.initSeeds(1).set(0, seed); }).on(id).wait();
+    return admin.join([&](auto to) { to.initSeeds(1).set(0, seed); }).to_node(id).wait();
   };
   CHECK(join("nonsense").error().code == code::invalid_argument);
   std::promise<std::string> asked;
-  one.when_asked_to_stop([&](const std::string& why) { asked.set_value(why); });
-  CHECK(admin.drain("for the night").on(id).wait());
+  one.on_shutdown_request([&](const std::string& why) { asked.set_value(why); });
+  CHECK(admin.drain("for the night").to_node(id).wait());
   CHECK(asked.get_future().get() == "caller asked for it: for the night");
 }
 
@@ -376,9 +377,9 @@ class last_by_name final : public balancing::policy {
   explicit last_by_name(std::atomic<bool>& gone) : gone_(gone) {}
   ~last_by_name() override { gone_ = true; }
   std::string_view name() const override { return "last_by_name"; }
-  balancing::preference pick(const balancing::candidates& among, const balancing::request&,
-                             random_source&) override {
-    const auto& everyone = among.everyone();
+  balancing::pick_result pick(const balancing::candidates& among, const balancing::pick_args&,
+                              random_source&) override {
+    const auto& everyone = among.all_replicas();
     return {*std::max_element(among.begin(), among.end(), [&](auto a, auto b) {
       return everyone.facts(a).name < everyone.facts(b).name;
     })};
@@ -394,9 +395,9 @@ TEST_CASE("a node chooses by a policy of its program's, until another one takes 
   trio all;
   const auto& bench = *all.bench;
   std::atomic<bool> gone{false};
-  REQUIRE(all.caller->use_policy<lab::Bench>(std::make_unique<last_by_name>(gone)));
+  REQUIRE(all.caller->set_policy<lab::Bench>(std::make_unique<last_by_name>(gone)));
   CHECK(all.caller->explain("lab.Bench")->policy == "last_by_name");
-  CHECK_FALSE(all.caller->use_policy<lab::Bench>(nullptr));
+  CHECK_FALSE(all.caller->set_policy<lab::Bench>(nullptr));
   for (int i = 0; i < 10; ++i) {
     const auto reply = bench.echo("x").wait();
     REQUIRE(reply);
@@ -406,9 +407,9 @@ TEST_CASE("a node chooses by a policy of its program's, until another one takes 
   // A call that fails is known by its name, as its error has it.
   const auto declined = bench.fail("code").wait();
   REQUIRE_FALSE(declined);
-  REQUIRE_FALSE(declined.error().call.empty());
-  CHECK(declined.error().explain().find("\n  call: " + declined.error().call) != std::string::npos);
-  const auto told = all.caller->explain_call(declined.error().call);
+  REQUIRE_FALSE(declined.error().call_id.empty());
+  CHECK(declined.error().explain().find("\n  call: " + declined.error().call_id) != std::string::npos);
+  const auto told = all.caller->explain_call(declined.error().call_id);
   REQUIRE(told);
   CHECK(told->policy == "last_by_name");
   REQUIRE(told->attempts().size() == 1);
@@ -423,7 +424,7 @@ TEST_CASE("a node chooses by a policy of its program's, until another one takes 
 
 TEST_CASE("injected faults slow and fail a service where they are allowed, until they are ended") {
   auto options = lab::options_of("server");
-  options.faults = fault_injection::allowed;
+  options.allow_faults = true;
   node server(options);
   const auto told = std::make_shared<lab::notes>();
   lab::host_bench(server, told);

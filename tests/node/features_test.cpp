@@ -27,7 +27,7 @@ using wire::feature_set;
 namespace {
 
 std::uint64_t counter(node& of, const std::string& name) {
-  const auto reply = of.client<admin::Admin>().links().on(of.self().node).wait();
+  const auto reply = of.client<admin::Admin>().connections().to_node(of.self().node).wait();
   REQUIRE(reply);
   std::uint64_t sum = 0;
   for (const auto each : reply->getCounters())
@@ -108,7 +108,7 @@ TEST_CASE("a cluster works whichever of its nodes lacks a feature, and nobody mi
         CHECK(counter(*all.caller, "probes") == 0);
       CHECK((all.at_replicas("load_queries") > 0) == asks);
       CHECK(all.at_replicas("bad_frames") == 0);
-      CHECK(counter(*all.caller, "answers_not_understood") == 0);
+      CHECK(counter(*all.caller, "malformed_responses") == 0);
     }
   }
 }
@@ -149,7 +149,7 @@ TEST_CASE("a server without load queries closes a link on one, as does a server 
 }
 
 TEST_CASE("a server without bouncing lets in, as does a server that was not told of it") {
-  const auto lacking = feature_set::all().without(feature::bouncing);
+  const auto lacking = feature_set::all().without(feature::redirects);
   for (const auto& [callers, servers] :
        {std::pair{lacking, feature_set::all()}, {feature_set::all(), lacking}}) {
     fortress it([&, spoken = servers](node_options& options) { options.features = spoken; });
@@ -162,7 +162,7 @@ TEST_CASE("a server without bouncing lets in, as does a server that was not told
       auto request = request_in(message, attempt, attempt == 1 ? 5 : 0);
       if (attempt == 1)
         request.initParams().initAs<lab::Bench::BlockParams>().setMillis(lab::bench::until_released);
-      request.setBounceAt(1);
+      request.setRedirectThreshold(1);
       caller.send(message);
       if (attempt == 1) REQUIRE(eventually([&] { return it.told->inside == 1; }));
     }
@@ -176,7 +176,7 @@ TEST_CASE("a server without bouncing lets in, as does a server that was not told
 }
 
 TEST_CASE("a server without presence closes a link on a ping in a stream, and one with it answers") {
-  for (const auto features : {feature_set::all(), feature_set::all().without(feature::presence)}) {
+  for (const auto features : {feature_set::all(), feature_set::all().without(feature::sync_pings)}) {
     fortress it([&](node_options& options) { options.features = features; });
     membership::sync_message ping;
     ping.kind = membership::sync_kind::ping;
@@ -185,7 +185,7 @@ TEST_CASE("a server without presence closes a link on a ping in a stream, and on
     raw_peer peer(it.server->address());
     peer.introduce();
     peer.send(wire::sync_frame(membership::encode(ping, membership::cluster_hash("lab"))));
-    if (features.has(feature::presence)) {
+    if (features.has(feature::sync_pings)) {
       const auto answer = peer.hear();
       REQUIRE(answer);
       const auto pong =

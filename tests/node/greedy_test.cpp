@@ -18,12 +18,12 @@ using test::raw_peer;
 using test::request_in;
 
 TEST_CASE("a caller that never reads its answers is not read from either, and costs a bounded amount") {
-  constexpr std::size_t high_water = 1u << 20;
+  constexpr std::size_t high_watermark = 1u << 20;
   constexpr std::size_t answer_bytes = 200'000;
   constexpr std::size_t in_flight = 16;
   fortress under([](auto& options) {
-    options.links.high_water = high_water;
-    options.links.low_water = high_water / 4;
+    options.connections.high_watermark = high_watermark;
+    options.connections.low_watermark = high_watermark / 4;
   });
   raw_peer peer(under.server->address());
   peer.hello();
@@ -39,7 +39,7 @@ TEST_CASE("a caller that never reads its answers is not read from either, and co
       if (i % in_flight == 0) std::this_thread::sleep_for(20ms);
     }
   });
-  REQUIRE(eventually([&] { return under.queued() > high_water; }));
+  REQUIRE(eventually([&] { return under.queued() > high_watermark; }));
   std::uint64_t most = 0;
   for (int i = 0; i < 100; ++i) {
     most = std::max(most, under.queued());
@@ -50,7 +50,7 @@ TEST_CASE("a caller that never reads its answers is not read from either, and co
   greedy.join();
   MESSAGE("at most " << most << " bytes were queued");
   // The mark, and the answers to what one reading turn brought: four reads of 64 KiB, 144 bytes a request.
-  CHECK(most < high_water + 4 * (std::size_t{64} << 10) / 144 * (answer_bytes + 100));
+  CHECK(most < high_watermark + 4 * (std::size_t{64} << 10) / 144 * (answer_bytes + 100));
   CHECK(under.told->executed < 2000);
 }
 
@@ -59,7 +59,7 @@ TEST_CASE("a drain waits until a long answer has left for a caller that is slow 
   duration limit = 20s;
   SUBCASE("it reads in the end") {}
   SUBCASE("it never reads") { limit = 100ms; }
-  fortress under([&](auto& options) { options.drain_limit = limit; });
+  fortress under([&](auto& options) { options.drain_timeout = limit; });
   raw_peer peer(under.server->address());
   peer.introduce();
   capnp::MallocMessageBuilder message;
@@ -80,7 +80,7 @@ TEST_CASE("a drain waits until a long answer has left for a caller that is slow 
 }
 
 TEST_CASE("what is not whole yet costs a bounded amount of all links together") {
-  fortress under([](auto& options) { options.server.request_bytes_max = 4u << 20; });
+  fortress under([](auto& options) { options.server.max_request_bytes = 4u << 20; });
   std::vector<std::unique_ptr<raw_peer>> greedy;
   const bytes part((1u << 20) + 8);
   for (int i = 0; i < 8; ++i) {
@@ -91,7 +91,7 @@ TEST_CASE("what is not whole yet costs a bounded amount of all links together") 
     peer.send(test::header(1u << 20));
     peer.send(part);
   }
-  const auto closed = [&] { return under.counter("links_closed"); };
+  const auto closed = [&] { return under.counter("connections_closed"); };
   // The first ones fill the limit. They are closed one by one, because the others wait for them.
   CHECK(eventually([&] { return closed() >= 4; }));
   CHECK(under.works());
@@ -99,7 +99,7 @@ TEST_CASE("what is not whole yet costs a bounded amount of all links together") 
 
 TEST_CASE("handlers wait for a caller that does not read, and it gets every response once it does") {
   constexpr std::uint64_t calls = 200;
-  fortress under([](auto& options) { options.server.peer_bytes_max = 8u << 20; });
+  fortress under([](auto& options) { options.server.max_peer_bytes = 8u << 20; });
   raw_peer peer(under.server->address());
   peer.introduce();
   bytes batch;

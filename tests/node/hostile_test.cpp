@@ -39,7 +39,7 @@ TEST_CASE("random bytes, and frames of random bytes, close their own link only")
     if (seed % 10 == 0) CHECK(under.works());
   }
   CHECK(under.works());
-  CHECK(eventually([&] { return under.counter("links_closed") >= 60; }));
+  CHECK(eventually([&] { return under.counter("connections_closed") >= 60; }));
   CHECK(under.counter("bad_frames") > 0);
 }
 
@@ -118,7 +118,7 @@ TEST_CASE("claims cost nothing: frames of 2^31 words, over the limit, and trunca
 }
 
 TEST_CASE("who does not introduce itself properly is told why, and turned away") {
-  fortress under([](auto& options) { options.server.hello_within = 200ms; });
+  fortress under([](auto& options) { options.server.handshake_timeout = 200ms; });
   {
     raw_peer peer(under.server->address());
     auto foreign = test::stranger();
@@ -129,7 +129,7 @@ TEST_CASE("who does not introduce itself properly is told why, and turned away")
     REQUIRE(answer->kind() == wire::frame_kind::refusal);
     const auto refused = wire::read_welcome(*answer);
     CHECK(refused.error().code == code::permission_denied);
-    CHECK(refused.error().text.find("cluster 'lab', the caller to 'elsewhere'") != std::string::npos);
+    CHECK(refused.error().message.find("cluster 'lab', the caller to 'elsewhere'") != std::string::npos);
     CHECK(peer.is_closed());
   }
   {
@@ -142,10 +142,11 @@ TEST_CASE("who does not introduce itself properly is told why, and turned away")
     REQUIRE(answer->kind() == wire::frame_kind::refusal);
     const auto refused = wire::read_welcome(*answer);
     CHECK(refused.error().code == code::failed_precondition);
-    CHECK(refused.error().text.find("version 99: bring node fortress to the release") != std::string::npos);
+    CHECK(refused.error().message.find("version 99: bring node fortress to the release") !=
+          std::string::npos);
     CHECK(peer.is_closed());
   }
-  CHECK(under.counter("hellos_refused") == 2);
+  CHECK(under.counter("handshakes_rejected") == 2);
   const auto before = under.told->executed.load();
   raw_peer early(under.server->address());
   capnp::MallocMessageBuilder message;
@@ -173,7 +174,7 @@ TEST_CASE("a long hello is not even answered, also when its sender is gone at on
     peer.say(endless);
     peer.reset();
   }
-  CHECK(eventually([&] { return under.counter("links_never_introduced") >= 21; }));
+  CHECK(eventually([&] { return under.counter("handshakes_incomplete") >= 21; }));
   CHECK(under.works());
 }
 
@@ -213,7 +214,7 @@ TEST_CASE(
     auto request = request_in(message, attempt, method);
     if (method == 5)
       request.initParams().initAs<lab::Bench::BlockParams>().setMillis(lab::bench::until_released);
-    request.setBounceAt(bounce_at);
+    request.setRedirectThreshold(bounce_at);
     caller.send(message);
   };
   const auto bounces = [&](std::uint64_t attempt) {
@@ -223,7 +224,7 @@ TEST_CASE(
     CHECK(reply.attempt.value == attempt);
     if (!reply.failed) return false;
     CHECK(reply.failed->how == wire::ending::bounced);
-    CHECK(reply.failed->advice == rpc::advice::may_retry);
+    CHECK(reply.failed->advice == rpc::retry_advice::may_retry);
     CHECK_FALSE(reply.load.has(rpc::load_flag::overloaded));
     CHECK(reply.load.in_flight == 2);
     CHECK(reply.load.yours == 2);
@@ -278,7 +279,7 @@ TEST_CASE("a query for the load is answered at once, also while the service is b
   CHECK(busy.in_flight == 3);
   CHECK(busy.yours == 2);
   CHECK(busy.workers == 1);
-  CHECK(busy.limit == hosting{}.in_flight_max);
+  CHECK(busy.limit == service_config{}.max_in_flight);
   CHECK(eventually([&] {
     ask(one, "lab.Bench");
     return answer(one).service_time > busy.service_time + 20ms;  // as the one that blocks takes
@@ -296,7 +297,7 @@ TEST_CASE("a router asks its replicas for their load over its links, and hears")
   node caller(lab::options_of("caller", {lab::address_of(one)}));
   REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 2; }));
   const auto counter = [](node& of, const char* name) -> std::uint64_t {
-    const auto reply = of.client<admin::Admin>().links().on(of.self().node).wait();
+    const auto reply = of.client<admin::Admin>().connections().to_node(of.self().node).wait();
     REQUIRE(reply);
     for (const auto each : reply->getCounters())
       if (each.getName() == name) return each.getValue();
@@ -304,9 +305,9 @@ TEST_CASE("a router asks its replicas for their load over its links, and hears")
   };
   CHECK(eventually([&] {
     REQUIRE(caller.client<lab::Bench>().echo("x").wait());
-    return counter(caller, "probes_answered") >= 5;
+    return counter(caller, "probe_responses") >= 5;
   }));
-  CHECK(counter(caller, "probes") >= counter(caller, "probes_answered"));
+  CHECK(counter(caller, "probes") >= counter(caller, "probe_responses"));
   CHECK(counter(one, "load_queries") + counter(two, "load_queries") >= 5);
 }
 
@@ -414,9 +415,9 @@ TEST_CASE("a replica that accepts and then says nothing is noticed, and its call
   claim.subject = self;
   claim.incarnation = 1;
   claim.mode = membership::mode::ready;
-  claim.who = membership::make_attributes("statue", listening->bound);
+  claim.attributes = membership::make_attributes("statue", listening->bound);
   claim.registration_version = 1;
-  claim.document = std::make_shared<const membership::registration>(
+  claim.registration = std::make_shared<const membership::registration>(
       membership::registration{1, "", {{"lab.Bench", lab::BenchService::descriptor().id, 100}}});
   membership::packet rumour;
   rumour.from = self;

@@ -44,7 +44,7 @@ TEST_CASE(
   int hosted = 0;
   try {
     for (; hosted < 300; ++hosted)
-      server.host<lab::aide>({.runs_on = placement::event_loop, .as = "lab.Aide." + std::to_string(hosted)},
+      server.host<lab::aide>({.runs_on = placement::event_loop, .name = "lab.Aide." + std::to_string(hosted)},
                              server.name());
   } catch (const start_error& problem) {
     CHECK(problem.code() == code::resource_exhausted);
@@ -64,10 +64,10 @@ TEST_CASE("nodes of another cluster are refused, and the cluster does not notice
   node other(foreign);
   const auto admin = here.client<admin::Admin>();
   CHECK(eventually([&] {
-    const auto links = admin.links().on(here.self().node).wait();
+    const auto links = admin.connections().to_node(here.self().node).wait();
     if (!links) return false;
     for (const auto counter : links->getCounters())
-      if (counter.getName() == "hellos_refused" && counter.getValue() > 0) return true;
+      if (counter.getName() == "handshakes_rejected" && counter.getValue() > 0) return true;
     return false;
   }));
   CHECK_FALSE(other.joined());
@@ -79,13 +79,13 @@ TEST_CASE("a second process of a name that lives stays out, and the first one do
   const auto old_notes = std::make_shared<lab::notes>();
   auto first = std::make_unique<node>(lab::options_of("twin", {lab::address_of(seed)}));
   lab::host_bench(*first, old_notes);
-  first->when_asked_to_stop([](const std::string& why) { FAIL_CHECK(why); });
+  first->on_shutdown_request([](const std::string& why) { FAIL_CHECK(why); });
   const auto bench = seed.client<lab::Bench>();
   REQUIRE(eventually([&] { return static_cast<bool>(bench.echo("x").wait()); }));
   {
     std::promise<std::string> asked;
     node second(lab::options_of("twin", {lab::address_of(seed)}));
-    second.when_asked_to_stop([&](const std::string& why) { asked.set_value(why); });
+    second.on_shutdown_request([&](const std::string& why) { asked.set_value(why); });
     auto why = asked.get_future();
     REQUIRE(why.wait_for(30s) == std::future_status::ready);
     CHECK(why.get() == "a process named 'twin' lives in cluster lab already, at " + lab::address_of(*first) +
@@ -101,7 +101,7 @@ TEST_CASE("a second process of a name that lives stays out, and the first one do
   const auto new_notes = std::make_shared<lab::notes>();
   node next(lab::options_of("twin", {lab::address_of(seed)}));
   lab::host_bench(next, new_notes);
-  next.ready();
+  next.mark_ready();
   CHECK(eventually([&] { return bench.echo("x").wait() && new_notes->executed > 0; }));
   CHECK(lab::servers_known(seed, "lab.Bench") == 1);
   CHECK(seed.members().size() == 2);
@@ -111,7 +111,7 @@ TEST_CASE("who only looks on needs an address, and no name") {
   node seed(lab::options_of("seed"));
   const auto told = std::make_shared<lab::notes>();
   lab::host_bench(seed, told);
-  seed.ready();
+  seed.mark_ready();
   const auto caller = connect(lab::address_of(seed), {.log = {.level = "off"}});
   CHECK(caller.cluster() == "lab");
   CHECK(caller.client<lab::Bench>().echo("x").wait());

@@ -75,7 +75,7 @@ class forking_service final : public lab::AideService {
 TEST_CASE("SIGTERM ends the process although a handler never returns") {
   for (const auto where : {placement::pool, placement::event_loop}) {
     auto options = lab::options_of("stuck");
-    options.drain_limit = 10ms;
+    options.drain_timeout = 10ms;
     const auto program = test::end_of(
         [&] { run_program(options, [&](node& server) { block_handler_and_terminate(server, where, 1); }); });
     CHECK(WEXITSTATUS(program.status) == 1);
@@ -114,7 +114,7 @@ TEST_CASE("a forked child that uses and destroys its parent's node does not harm
   REQUIRE(bench.echo("").wait());
   const auto child = test::end_of([&] {
     ::alarm(10);
-    server->ready();
+    server->mark_ready();
     const bool refused = server->explain("lab.Bench").error().code == code::failed_precondition;
     (void)server->stop();
     server.reset();

@@ -37,7 +37,7 @@ class registry {
                        const std::string& seed = "") const {
     auto made = lab::options_of(name);
     if (!seed.empty()) made.join.push_back(seed);
-    made.gossip_key = key_;
+    made.cluster_key = key_;
     made.trust.certificate = certificate;
     return made;
   }

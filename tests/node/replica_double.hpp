@@ -41,9 +41,9 @@ class replica_double {
     claim.subject = welcome_.from;
     claim.incarnation = 1;
     claim.mode = membership::mode::ready;
-    claim.who = membership::make_attributes(welcome_.name, listening_->bound);
+    claim.attributes = membership::make_attributes(welcome_.name, listening_->bound);
     claim.registration_version = 1;
-    claim.document = std::make_shared<const membership::registration>(
+    claim.registration = std::make_shared<const membership::registration>(
         membership::registration{1, "", {{"lab.Bench", lab::BenchService::descriptor().id, 100}}});
     membership::packet rumour;
     rumour.from = welcome_.from;

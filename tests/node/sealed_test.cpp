@@ -61,7 +61,7 @@ struct sealed_trio {
     options.keyring = files.of(name);
     for (const auto& each : nodes) options.join.push_back(lab::address_of(*each));
     nodes.push_back(std::make_unique<node>(options));
-    nodes.back()->ready();
+    nodes.back()->mark_ready();
     return *nodes.back();
   }
   bool all_know(std::size_t count) const {
@@ -70,16 +70,16 @@ struct sealed_trio {
     return true;
   }
   bool answers(const node& whom) const {
-    auto asked = nodes[0]->client<admin::Admin>().node().on(whom.self().node).within(100ms);
+    auto asked = nodes[0]->client<admin::Admin>().node().to_node(whom.self().node).timeout(100ms);
     return static_cast<bool>(std::move(asked).wait());
   }
   /// What a node says of a key: "primary", its standing, or nothing.
   std::string says(const node& whom, const std::string& id) const {
-    auto asked = nodes[0]->client<admin::Admin>().keys().on(whom.self().node).within(100ms);
+    auto asked = nodes[0]->client<admin::Admin>().keyring().to_node(whom.self().node).timeout(100ms);
     const auto told = std::move(asked).wait();
     if (!told) return "";
     for (const auto key : told->getKeys())
-      if (key.getId() == id.c_str()) return key.getPrimary() ? "primary" : key.getStanding().cStr();
+      if (key.getId() == id.c_str()) return key.getPrimary() ? "primary" : key.getState().cStr();
     return "";
   }
   bool all_say(const std::string& id, const std::string& what) const {
@@ -87,7 +87,7 @@ struct sealed_trio {
       if (says(*each, id) != what) return false;
     return true;
   }
-  /// As `troupe keys` gives it. The code that came back.
+  /// As `troupe keyring` gives it. The code that came back.
   code order(const node& to, const security::keyring& with, const std::string& text) const {
     security::packet_aead seal(to.cluster(), security::draw_salt(), 1);
     const auto sealed =
@@ -96,15 +96,15 @@ struct sealed_trio {
     const auto done =
         nodes[0]
             ->client<admin::Admin>()
-            .orderKeys([&](auto params) {
-              params.setOrder({reinterpret_cast<const kj::byte*>(sealed.data()), sealed.size()});
+            .updateKeyring([&](auto params) {
+              params.setCommand({reinterpret_cast<const kj::byte*>(sealed.data()), sealed.size()});
             })
-            .on(to.self().node)
+            .to_node(to.self().node)
             .wait();
     return done ? code::ok : done.error().code;
   }
   std::uint64_t counter(const node& of, const std::string& name) const {
-    const auto links = nodes[0]->client<admin::Admin>().links().on(of.self().node).wait();
+    const auto links = nodes[0]->client<admin::Admin>().connections().to_node(of.self().node).wait();
     REQUIRE_MESSAGE(links, links.error().explain());
     for (const auto one : links->getCounters())
       if (one.getName() == name.c_str()) return one.getValue();
@@ -153,10 +153,10 @@ TEST_CASE("who has no key, or another one, gets nothing and is nobody; an observ
   auto open = lab::options_of("open", {seed});
   const node without(open);
   auto wrong = lab::options_of("wrong", {seed});
-  wrong.gossip_key = security::key::generate().to_text();
+  wrong.cluster_key = security::key::generate().to_text();
   const node other(wrong);
   const auto refused = [&] {
-    return all.counter(*all.nodes[0], "hellos_refused") > 0 &&
+    return all.counter(*all.nodes[0], "handshakes_rejected") > 0 &&
            all.counter(*all.nodes[0], "handshakes_failed") > 0;
   };
   CHECK(eventually(refused));
@@ -168,10 +168,10 @@ TEST_CASE("who has no key, or another one, gets nothing and is nobody; an observ
 
   auto watching = lab::options_of("", {seed});
   watching.role = membership::role::observer;
-  watching.gossip_key = all.first.primary()->secret->to_text();
+  watching.cluster_key = all.first.primary()->secret->to_text();
   const node tool(watching);
   CHECK(eventually([&] { return lab::servers_known(tool, "troupe.Admin") == 3; }));
-  watching.gossip_key.clear();
+  watching.cluster_key.clear();
   const node blind(watching);
   CHECK_FALSE(eventually([&] { return blind.joined(); }, std::chrono::milliseconds(300)));
 }
@@ -185,16 +185,16 @@ TEST_CASE("a node does not start with a keyring that is missing, open to others,
   { std::ofstream(options.keyring) << "what is this\n"; }
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("line 1"), start_error);
   options.keyring.clear();
-  options.gossip_key = "secret";
-  CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("option gossip-key"), start_error);
+  options.cluster_key = "secret";
+  CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("option cluster-key"), start_error);
   // A key and a file that is not there yet: the file is made, and counts from then on.
-  options.gossip_key = security::key::generate().to_text();
+  options.cluster_key = security::key::generate().to_text();
   options.keyring = files.of("n3");
   std::remove(options.keyring.c_str());
-  const auto id = security::key::parse(options.gossip_key)->id();
+  const auto id = security::key::parse(options.cluster_key)->id();
   { const node first(options); }
   CHECK(security::read_ring_file(options.keyring)->primary()->id == id);
-  options.gossip_key = security::key::generate().to_text();
+  options.cluster_key = security::key::generate().to_text();
   { const node second(options); }
   CHECK(security::read_ring_file(options.keyring)->primary()->id == id);
 }

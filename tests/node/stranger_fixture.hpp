@@ -110,7 +110,7 @@ class raw_peer {
     const auto answer = hear();
     REQUIRE(answer);
     REQUIRE(wire::read_welcome(*answer));
-    splitter_.introduced(as.features);
+    splitter_.complete_handshake(as.features);
   }
 
   /// Ends the connection the hard way: RST, not FIN.
@@ -122,8 +122,8 @@ class raw_peer {
   /// The next frame; empty at the end of the connection or after 10 s.
   wire::frame receive() {
     while (frames_.empty()) {
-      const auto got = read(splitter_.space());
-      if (got == 0 || !splitter_.filled(got, frames_)) return {};
+      const auto got = read(splitter_.read_buffer());
+      if (got == 0 || !splitter_.commit(got, frames_)) return {};
     }
     auto first = std::move(frames_.front());
     frames_.erase(frames_.begin());
@@ -194,7 +194,7 @@ struct fortress {
     server = std::make_unique<node>(options);
     lab::host_bench(*server, told);
     auto friends = lab::options_of("friend", {lab::address_of(*server)});
-    friends.gossip_key = key;
+    friends.cluster_key = key;
     caller = std::make_unique<node>(friends);
     REQUIRE(lab::eventually([&] { return lab::servers_known(*caller, "lab.Bench") == 1; }));
     REQUIRE(works());
@@ -205,7 +205,7 @@ struct fortress {
     return static_cast<bool>(reply);
   }
   std::uint64_t counter(const char* name) const {
-    const auto reply = server->client<admin::Admin>().links().on(server->self().node).wait();
+    const auto reply = server->client<admin::Admin>().connections().to_node(server->self().node).wait();
     REQUIRE(reply);
     for (const auto each : reply->getCounters())
       if (each.getName() == name) return each.getValue();
@@ -213,10 +213,10 @@ struct fortress {
     return 0;
   }
   std::uint64_t queued() const {
-    const auto reply = server->client<admin::Admin>().links().on(server->self().node).wait();
+    const auto reply = server->client<admin::Admin>().connections().to_node(server->self().node).wait();
     REQUIRE(reply);
     std::uint64_t most = 0;
-    for (const auto each : reply->getLinks())
+    for (const auto each : reply->getConnections())
       if (each.getDirection() == "in") most = std::max(most, each.getQueuedBytes());
     return most;
   }

@@ -47,7 +47,7 @@ bool contains(const std::string& text, const std::string& part) {
 
 struct private_fortress {
   security::key key = security::key::generate();
-  fortress it{[this](node_options& options) { options.gossip_key = key.to_text(); }, key.to_text()};
+  fortress it{[this](node_options& options) { options.cluster_key = key.to_text(); }, key.to_text()};
 };
 
 /// Three nodes that are started anew one after the other, each time with what `change` makes of the options.
@@ -56,7 +56,7 @@ class moving_cluster {
   explicit moving_cluster(const std::string& key = "") {
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       options_[i] = lab::options_of("n" + std::to_string(i));
-      options_[i].gossip_key = key;
+      options_[i].cluster_key = key;
       if (i > 0) options_[i].join = {options_[0].listen};
       start(i);
       options_[i].listen = lab::address_of(*nodes_[i]);
@@ -80,7 +80,7 @@ class moving_cluster {
   void start(std::size_t which) {
     nodes_[which] = std::make_unique<node>(options_[which]);
     lab::host_bench(*nodes_[which], told_);
-    nodes_[which]->ready();
+    nodes_[which]->mark_ready();
   }
   bool all_see_all(const node& caller) const {
     if (lab::servers_known(caller, "lab.Bench") != nodes_.size()) return false;
@@ -121,8 +121,8 @@ TEST_CASE("a stranger is told what is missing, and not whose cluster it is") {
   const auto refused = wire::read_welcome(*answer);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == code::unauthenticated);
-  CHECK(contains(refused.error().text, "this cluster is private"));
-  CHECK_FALSE(contains(refused.error().text, "lab"));
+  CHECK(contains(refused.error().message, "this cluster is private"));
+  CHECK_FALSE(contains(refused.error().message, "lab"));
   CHECK(peer.is_closed());
   const auto before = under.it.told->executed.load();
   test::raw_peer rude(under.it.server->address());
@@ -138,10 +138,10 @@ TEST_CASE("a node without a key listens on its own machine alone, unless it is t
   options.listen = "0.0.0.0:0";
   options.advertise = "127.0.0.1:0";
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("needs the cluster's key"), start_error);
-  options.trust.privacy = privacy::waived;
+  options.trust.insecure = true;
   CHECK_NOTHROW(node{options});
-  options.trust.privacy = privacy::kept;
-  options.gossip_key = security::key::generate().to_text();
+  options.trust.insecure = false;
+  options.cluster_key = security::key::generate().to_text();
   CHECK_NOTHROW(node{options});
 }
 
@@ -159,13 +159,13 @@ TEST_CASE("a running cluster gets its first key one node after the other, and no
   moving_cluster nodes;
   const auto key = security::key::generate().to_text();
   auto options = lab::options_of("");
-  options.gossip_key = key;
+  options.cluster_key = key;
   options.trust.tls = net::tls_mode::permissive;
   const auto caller = connect(nodes.address(), options);
   lab::chatter calls(caller);
   nodes.change(
       [&](node_options& each) {
-        each.gossip_key = key;
+        each.cluster_key = key;
         each.trust.tls = net::tls_mode::permissive;
       },
       caller);
@@ -183,7 +183,7 @@ TEST_CASE("a running cluster gets certificates one node after the other, then it
   const auto root = test::make_root();
   moving_cluster nodes(key);
   auto by_key = lab::options_of("");
-  by_key.gossip_key = key;
+  by_key.cluster_key = key;
   auto by_certificate = lab::options_of("");
   by_certificate.trust.certificate = files.issue(root, {"lab", "client", "web"});
   const auto before = connect(nodes.address(), by_key);

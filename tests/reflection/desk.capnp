@@ -20,13 +20,13 @@ struct Sheet {
   }
 }
 
-interface Drawer $Troupe.safety(readOnly) $Troupe.timeout("2s") {
+interface Drawer $Troupe.idempotency(readOnly) $Troupe.timeout("2s") {
   open @0 (key :Data $Troupe.affinityKey, gently :Bool) -> (sheets :List(Sheet));
 }
 
 interface Desk extends(Drawer) $Troupe.service("test.Desk") {
   put @0 (sheet :Sheet, owner :UInt64 $Troupe.affinityKey) -> () $Troupe.timeout("40ms");
-  shut @1 () -> (count :UInt64) $Troupe.safety(idempotent);
+  shut @1 () -> (count :UInt64) $Troupe.idempotency(idempotent);
 }
 
 struct Box {
@@ -53,7 +53,7 @@ struct Box {
   any @16 :AnyPointer;
 }
 
-interface Clerk $Troupe.service("test.Clerk") $Troupe.policy("consistent_hash") $Troupe.safety(readOnly) {
+interface Clerk $Troupe.service("test.Clerk") $Troupe.policy("consistent_hash") $Troupe.idempotency(readOnly) {
   serve @0 (customer :Text $Troupe.affinityKey) -> (by :Text);
   pack @1 (box :Box) -> (box :Box);
 }
@@ -84,7 +84,7 @@ interface Packer $Troupe.service("test.Packer") {
   send @1 (box :Wrapped(Customer), parcel :Parcel) -> (customer :Customer);
 }
 
-interface Post $Troupe.service("test.Post") $Troupe.safety(readOnly) {
+interface Post $Troupe.service("test.Post") $Troupe.idempotency(readOnly) {
   letters @0 (to :Text) -> (count :UInt32, letters :Troupe.Stream(Sheet));
   parcels @1 (after :Text $Troupe.resumeAfter) -> (parcels :Troupe.Stream(Crate));
 }

@@ -25,7 +25,7 @@ response<capnp::AnyPointer> ask_bench(const node& from, const std::string& metho
   REQUIRE(called != nullptr);
   const described::params made(*called, json);
   REQUIRE(made.outcome);
-  return from.reflective().start(*called, made.builder.asReader()).wait();
+  return from.dynamic_client().start(*called, made.builder.asReader()).wait();
 }
 
 std::string criticality_seen(const response<capnp::AnyPointer>& reply) {
@@ -69,7 +69,7 @@ TEST_CASE("a stream read by reflection goes on from another replica, too") {
   const auto interface = described::interface<desk::Post>("test.Post");
   const auto& parcels = *interface.find("parcels");
   const described::params made(parcels, "{}");
-  auto read = caller.reflective().start_stream(parcels, made.builder.asReader()).wait();
+  auto read = caller.dynamic_client().start_stream(parcels, made.builder.asReader()).wait();
   REQUIRE(read);
   std::string labels;
   while (const auto parcel = read.next().wait()) {
@@ -104,7 +104,7 @@ TEST_CASE("a slow call made by reflection is hedged where its method allows it")
   node one(lab::options_of("one"));
   node two(lab::options_of("two", {lab::address_of(one)}));
   auto patient = lab::options_of("caller", {lab::address_of(one)});
-  patient.routing.stall_min = 30s;  // no backup comes first
+  patient.routing.min_stall_hedge_delay = 30s;  // no backup comes first
   node caller(patient);
   lab::host_bench(one, told);
   lab::host_bench(two, told);
@@ -137,7 +137,7 @@ TEST_CASE("calls with one affinity key reach one replica, made by reflection or 
     const auto by_stub = stub.serve(customer).wait();
     REQUIRE(by_stub);
     const described::params made(serve, R"({"customer": ")" + customer + R"("})");
-    const auto reflected = caller.reflective().start(serve, made.builder.asReader()).wait();
+    const auto reflected = caller.dynamic_client().start(serve, made.builder.asReader()).wait();
     REQUIRE(reflected);
     CHECK(reflected->getAs<desk::Clerk::ServeResults>().getBy() == by_stub->getBy());
     seen.insert(by_stub->getBy().cStr());

@@ -20,15 +20,15 @@ TEST_CASE("a loaded interface has its own and its inherited methods, as their au
 
   CHECK(put->signature() == "put (sheet :Sheet, owner :UInt64) -> ()");
   CHECK(open->signature() == "open (key :Data, gently :Bool) -> (sheets :List(Sheet))");
-  CHECK(put->facts.traits.safety == rpc::safety::unsafe);
-  CHECK(put->facts.traits.timeout == std::chrono::milliseconds(40));
-  CHECK(open->facts.traits.safety == rpc::safety::read_only);
-  CHECK(open->facts.traits.timeout == std::chrono::seconds(2));
-  CHECK(shut->facts.traits.safety == rpc::safety::idempotent);
-  CHECK(shut->facts.ordinal == 1);
-  CHECK(open->facts.interface_id == capnp::typeId<desk::Drawer>());
-  CHECK(put->facts.interface_id == capnp::typeId<desk::Desk>());
-  CHECK(open->facts.service == "test.Desk");
+  CHECK(put->info.traits.idempotency == rpc::idempotency::none);
+  CHECK(put->info.traits.timeout == std::chrono::milliseconds(40));
+  CHECK(open->info.traits.idempotency == rpc::idempotency::read_only);
+  CHECK(open->info.traits.timeout == std::chrono::seconds(2));
+  CHECK(shut->info.traits.idempotency == rpc::idempotency::idempotent);
+  CHECK(shut->info.ordinal == 1);
+  CHECK(open->info.interface_id == capnp::typeId<desk::Drawer>());
+  CHECK(put->info.interface_id == capnp::typeId<desk::Desk>());
+  CHECK(open->info.service == "test.Desk");
   CHECK(view.policy() == "");
   CHECK(described::interface<desk::Clerk>("test.Clerk").policy() == "consistent_hash");
 }
@@ -39,7 +39,7 @@ TEST_CASE("a schema that makes no sense is an error that names the service") {
   const auto view = reflection::interface_view::load("test.Desk", 7, told.asReader().getNodes());
   REQUIRE_FALSE(view);
   CHECK(view.error().code == code::data_loss);
-  CHECK(view.error().text.find("the schema of test.Desk cannot be read") == 0);
+  CHECK(view.error().message.find("the schema of test.Desk cannot be read") == 0);
 }
 
 TEST_CASE("the affinity key hashes as the generated stub's does") {
@@ -69,7 +69,7 @@ TEST_CASE("each use of a generic struct has its own arguments") {
   CHECK(wrap.signature() == "wrap (sheet :Wrapped(Sheet), box :Wrapped(Box)) -> (both :List(Wrapped(Text)))");
   described::params both(wrap,
                          R"({"sheet": {"content": {"lines": ["a"]}}, "box": {"content": {"title": "b"}}})");
-  REQUIRE_MESSAGE(both.outcome, both.outcome.error().text);
+  REQUIRE_MESSAGE(both.outcome, both.outcome.error().message);
   const auto read = both.message.getRoot<desk::Packer::WrapParams>().asReader();
   CHECK(read.getSheet().getContent().getLines()[0] == "a");
   CHECK(read.getBox().getContent().getTitle() == "b");
@@ -92,22 +92,23 @@ TEST_CASE("the types that a method names are told, each once, and JSON to begin 
   const auto clerk = described::interface<desk::Clerk>("test.Clerk");
   const auto& pack = *clerk.find("pack");  // a type that holds itself
   const described::params filled(pack, reflection::example_json(pack.params));
-  CHECK_MESSAGE(filled.outcome, filled.outcome.error().text);
+  CHECK_MESSAGE(filled.outcome, filled.outcome.error().message);
 }
 
 TEST_CASE("a stream is told with what its items are") {
   const auto post = described::interface<desk::Post>("test.Post");
   const auto& letters = *post.find("letters");
   CHECK(letters.signature() == "letters (to :Text) -> (count :UInt32, letters :Stream(Sheet))");
-  REQUIRE(letters.item);
-  REQUIRE(letters.item->isStruct());
+  REQUIRE(letters.result_item_type);
+  REQUIRE(letters.result_item_type->isStruct());
   CHECK(reflection::types_text({letters.results})[0].starts_with("Sheet (paper :Paper"));
   capnp::MallocMessageBuilder message;
   message.initRoot<desk::Sheet>().setInk(2);
-  const auto line = reflection::to_json_line(message.getRoot<capnp::AnyPointer>().asReader(), *letters.item);
+  const auto line =
+      reflection::to_json_line(message.getRoot<capnp::AnyPointer>().asReader(), *letters.result_item_type);
   REQUIRE(line);
   CHECK(line->starts_with(R"({"paper":"plain",)"));
-  CHECK_FALSE(described::desk_service().find("shut")->item);
+  CHECK_FALSE(described::desk_service().find("shut")->result_item_type);
 }
 
 TEST_CASE("a schema with a name that cannot be read is refused") {

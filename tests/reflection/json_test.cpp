@@ -19,7 +19,7 @@ class packed {
       : view_(described::interface<desk::Clerk>("test.Clerk")),
         params_(*view_.find("pack"), R"({"box": )" + box + "}") {
     CAPTURE(box);
-    REQUIRE_MESSAGE(params_.outcome, (params_.outcome ? "" : params_.outcome.error().text));
+    REQUIRE_MESSAGE(params_.outcome, (params_.outcome ? "" : params_.outcome.error().message));
   }
   desk::Box::Reader operator*() {
     return params_.message.getRoot<desk::Clerk::PackParams>().asReader().getBox();
@@ -41,7 +41,7 @@ std::string refusal(const std::string& box) {
   const described::params made(*view.find("pack"), R"({"box": )" + box + "}");
   CAPTURE(box);
   REQUIRE_FALSE(made.outcome);
-  const auto& said = made.outcome.error().text;
+  const auto& said = made.outcome.error().message;
   REQUIRE(said.find("test.Clerk.pack: ") == 0);
   return said.substr(17, said.rfind('\n') - 17);
 }
@@ -96,7 +96,7 @@ TEST_CASE("JSON that does not fit is refused by the field's name, with the param
     CAPTURE(bad.text);
     const described::params made(*view.find("put"), bad.text);
     REQUIRE_FALSE(made.outcome);
-    const auto& said = made.outcome.error().text;
+    const auto& said = made.outcome.error().message;
     CAPTURE(said);
     CHECK(said.find(bad.what) != std::string::npos);
     CHECK(said.find("test.Desk.put: ") == 0);
@@ -166,7 +166,7 @@ TEST_CASE("an item of a stream is said as a parameter is, and data by a file, to
   CHECK(item.getAs<desk::Sheet>().getPaper() == desk::Paper::LINED);
   const auto wrong = reflection::fill_item("5", capnp::schema::Type::TEXT, item);
   REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().text == "an item: it is a number, and must be a text");
+  CHECK(wrong.error().message == "an item: it is a number, and must be a text");
 }
 
 TEST_CASE("a number beyond a Float32 is refused, not infinite") {
@@ -254,7 +254,7 @@ TEST_CASE("deep JSON is rejected while it is parsed, before its end is reached")
     const auto item = reflection::fill_item(json + opening, capnp::schema::Type::TEXT,
                                             message.getRoot<capnp::AnyPointer>());
     REQUIRE_FALSE(item);
-    CHECK(item.error().text == "an item: this JSON is nested deeper than 64 levels");
+    CHECK(item.error().message == "an item: this JSON is nested deeper than 64 levels");
   }
 }
 

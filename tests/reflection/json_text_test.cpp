@@ -142,7 +142,7 @@ TEST_CASE("JSON that expands beyond its limit fails, and plain text and data alw
   CHECK((reflection::to_json_text(box.asReader(), 10 * limit).value() == unlimited));
   const auto limited = reflection::to_json_text(box.asReader(), limit);
   REQUIRE(static_cast<bool>(limited) == fits);
-  if (!fits) CHECK(limited.error().text.find("use the binary encoding") != std::string::npos);
+  if (!fits) CHECK(limited.error().message.find("use the binary encoding") != std::string::npos);
 }
 
 TEST_CASE("long texts and data are encoded like short ones") {

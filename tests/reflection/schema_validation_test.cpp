@@ -64,7 +64,7 @@ class peer_schema {
   /// The error text, or "loaded".
   std::string problem() {
     const auto view = load();
-    return view ? "loaded" : view.error().text;
+    return view ? "loaded" : view.error().message;
   }
 
  private:
@@ -223,7 +223,7 @@ TEST_CASE("a short message cannot produce unbounded JSON") {
   list.initAsListOfAnyStruct(0, 0, 1'000'000);
   const auto json = reflection::to_json_line(list.asReader(), box.getFieldByName("sheets").getType());
   REQUIRE_FALSE(json);
-  CHECK(json.error().text.find("far larger than the message") != std::string::npos);
+  CHECK(json.error().message.find("far larger than the message") != std::string::npos);
 }
 
 TEST_CASE("JSON cannot allocate a message that is far larger than its text") {
@@ -237,7 +237,7 @@ TEST_CASE("JSON cannot allocate a message that is far larger than its text") {
     std::string json = R"({"box": {"sheets": [{})";
     for (int i = 1; i < count; ++i) json += "," + element;
     const described::params params(*view->find("pack"), json + "]}}");
-    return params.outcome ? std::string("filled") : params.outcome.error().text;
+    return params.outcome ? std::string("filled") : params.outcome.error().message;
   };
   CHECK(fill("{}", 1000) == "filled");
   CHECK(fill("{}", 2000).find("box.sheets would make the message larger than") != std::string::npos);

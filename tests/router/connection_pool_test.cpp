@@ -153,13 +153,13 @@ class egress_fixture {
 
 TEST_CASE("a node that says welcome may be sent to, with what both sides speak") {
   egress_fixture it;
-  it.welcome.features = wire::feature_set::all().without(wire::feature::bouncing);
+  it.welcome.features = wire::feature_set::all().without(wire::feature::redirects);
   it.learn();
   CHECK_FALSE(it.is_open());
   it.connect();
   CHECK(it.hello.name == "shop-1");
   CHECK(it.told.up.front().first == replica);
-  CHECK_FALSE(it.told.up.front().second.has(wire::feature::bouncing));
+  CHECK_FALSE(it.told.up.front().second.has(wire::feature::redirects));
   CHECK(it.told.up.front().second.has(wire::feature::load_queries));
   CHECK(it.is_open());
   it.dial();  // the one that is there is up at once
@@ -320,7 +320,7 @@ TEST_CASE("a stalled partial reply is discarded once its attempt has ended, and 
 TEST_CASE("partial messages close the link only if they exceed what a correct sender has in progress") {
   constexpr std::uint32_t message_words = 64u << 10, chunk_words = 8000;
   egress_fixture it;
-  it.shared.links.frames.words_max = message_words;
+  it.shared.links.frames.max_message_size = message_words * sizeof(capnp::word);
   it.connect();
   const auto send_most_of = [&](std::uint32_t number) {
     std::vector<std::uint32_t> chunk{chunk_words + 1, wire::chunk_magic, number, message_words};

@@ -35,11 +35,11 @@ class heard_words final : public channel {
 
 /// One stream that has begun.
 struct begun {
-  explicit begun(const incoming_stream::resumption& resume = {}, rpc::method_traits::quiet_time idle = {},
-                 std::size_t other_streams = 0, rpc::safety safety = rpc::safety::unsafe)
+  explicit begun(const incoming_stream::resumption& resume = {}, rpc::method_traits::idle_duration idle = {},
+                 std::size_t other_streams = 0, rpc::idempotency idempotency = rpc::idempotency::none)
       : reader(std::make_shared<incoming_stream>(port, resume)) {
-    call->traits.idle = idle;
-    call->traits.safety = safety;
+    call->traits.stream_idle_timeout = idle;
+    call->traits.idempotency = idempotency;
     call->init({.service = "news.Feed"}, "watch");
     call->items = reader;
     reader->first_credit(other_streams);
@@ -118,14 +118,14 @@ TEST_CASE("how a stream broke is told once, behind what came before") {
   CHECK(it.reader->take() == nullptr);
   REQUIRE(it.reader->problem() != nullptr);
   CHECK(it.reader->problem()->code == code::unavailable);
-  CHECK(it.reader->problem()->text == "its link was lost: cut (after 1 item)");
+  CHECK(it.reader->problem()->message == "its link was lost: cut (after 1 item)");
   CHECK(it.reader->problem()->target == "news.Feed.watch");
   it.reader->leave();
   CHECK(it.port->words.empty());
 }
 
 TEST_CASE("a stream that is quiet for longer than it may be is lost, and its sender told") {
-  begun it({}, rpc::method_traits::quiet_time(2));
+  begun it({}, rpc::method_traits::idle_duration(2));
   time_point now{};
   for (int i = 0; i < 8; ++i) {
     REQUIRE(it.send(10));
@@ -139,7 +139,7 @@ TEST_CASE("a stream that is quiet for longer than it may be is lost, and its sen
   }
   REQUIRE(it.reader->problem() != nullptr);
   CHECK(it.reader->problem()->code == code::deadline_exceeded);
-  CHECK(it.reader->problem()->text == "no item came for 2 s (after 8 items)");
+  CHECK(it.reader->problem()->message == "no item came for 2 s (after 8 items)");
   begun other;
   other.streams.check(now);
   other.streams.check(now + 24h);
@@ -150,7 +150,7 @@ TEST_CASE("the idle time does not run while the sender waits for a slow reader")
   // With many open streams, a new stream starts with a smaller window.
   for (const std::size_t other_streams : {0, 5000}) {
     CAPTURE(other_streams);
-    begun fixture({}, rpc::method_traits::quiet_time(1), other_streams);
+    begun fixture({}, rpc::method_traits::idle_duration(1), other_streams);
     streaming::stream_window credit(streaming::stream_window::beside(other_streams));
     for (; credit.is_open(); credit.sent(12'000)) REQUIRE(fixture.send(12'000));
     time_point now{};
@@ -168,7 +168,7 @@ TEST_CASE("the idle time does not run while the sender waits for a slow reader")
 
 TEST_CASE("streams ask for a periodic check only while one of them has an idle timeout") {
   CHECK(begun().streams.next_check() == never);
-  begun fixture({}, rpc::method_traits::quiet_time(1));
+  begun fixture({}, rpc::method_traits::idle_duration(1));
   CHECK(fixture.streams.next_check() != never);
   fixture.end();
   fixture.streams.check({});
@@ -186,16 +186,16 @@ TEST_CASE("a reader that leaves is told to the sender, and what still comes is d
 }
 
 TEST_CASE("a stream of which nothing has come is asked for again, where the method is safe") {
-  for (const auto safety : {rpc::safety::unsafe, rpc::safety::read_only}) {
-    begun it({}, {}, 0, safety);
+  for (const auto idempotency : {rpc::idempotency::none, rpc::idempotency::read_only}) {
+    begun it({}, {}, 0, idempotency);
     it.streams.lose(sender, "cut", {});
-    CHECK(it.again.size() == (safety == rpc::safety::unsafe ? 0 : 1));
+    CHECK(it.again.size() == (idempotency == rpc::idempotency::none ? 0 : 1));
     CHECK((it.reader->take() == nullptr && it.reader->is_over()) == it.again.empty());
   }
 }
 
 TEST_CASE("a call that should go on with a stream is made once more, until that is of no use") {
-  begun it({}, {}, 0, rpc::safety::read_only);
+  begun it({}, {}, 0, rpc::idempotency::read_only);
   it.streams.lose(sender, "cut", {});
   REQUIRE(it.again.size() == 1);
   CHECK(it.streams.resume_reason(*it.again.back()) ==

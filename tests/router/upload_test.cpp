@@ -37,7 +37,7 @@ class one_upload {
  public:
   explicit one_upload(std::uint64_t seed) : random_(seed) {
     call_->init({.service = "store.Store"}, "put");
-    call_->traits.safety = rpc::safety::idempotent;
+    call_->traits.idempotency = rpc::idempotency::idempotent;
     call_->items = answer_;
     answer(call_);
   }

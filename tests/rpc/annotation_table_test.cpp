@@ -29,7 +29,7 @@ std::string refusal(std::string_view name, annotation_value said) {
   const auto read = trait(name).read(said, made);
   REQUIRE_FALSE(read);
   CHECK(made == method_traits());  // as it was
-  return read.error().text;
+  return read.error().message;
 }
 
 }  // namespace
@@ -41,24 +41,24 @@ TEST_CASE("every trait has a name and an id of its own") {
     names.insert(one.name);
     ids.insert(one.annotation);
   }
-  CHECK(names == std::set<std::string_view>{"safety", "hedge", "backup", "criticality", "reentrancy",
-                                            "timeout", "idle"});
+  CHECK(names == std::set<std::string_view>{"idempotency", "hedge", "hedgeOnStall", "criticality",
+                                            "onCallCycle", "timeout", "streamIdleTimeout"});
   CHECK(ids.size() == names.size());
 }
 
 TEST_CASE("an annotation's value becomes a trait") {
-  CHECK(with("safety", std::int64_t{2}).safety == safety::read_only);
+  CHECK(with("idempotency", std::int64_t{2}).idempotency == idempotency::read_only);
   CHECK(with("hedge", true).hedge == hedging::on);
   CHECK(with("hedge", false).hedge == hedging::off);
-  CHECK(with("backup", false).backup == backing::off);
+  CHECK(with("hedgeOnStall", false).hedge_on_stall == stall_hedging::off);
   CHECK(with("criticality", std::int64_t{0}).criticality == criticality::sheddable);
-  CHECK(with("reentrancy", std::int64_t{2}).reentrancy == reentrancy::refused);
+  CHECK(with("onCallCycle", std::int64_t{2}).on_call_cycle == call_cycle::reject);
   CHECK(with("timeout", std::string_view("250ms")).timeout == 250ms);
-  CHECK(with("idle", std::string_view("2m")).idle == 120s);
+  CHECK(with("streamIdleTimeout", std::string_view("2m")).stream_idle_timeout == 120s);
 }
 
 TEST_CASE("an enumerant of a newer schema and a value of another kind are refused") {
-  for (const auto* name : {"safety", "criticality"}) {
+  for (const auto* name : {"idempotency", "criticality"}) {
     CHECK(refusal(name, std::int64_t{3}).find("no enumerant with the number 3") != std::string::npos);
     CHECK(refusal(name, true).find("another kind") != std::string::npos);
   }
@@ -73,23 +73,24 @@ TEST_CASE("a timeout is a duration that leaves a call time") {
 
 TEST_CASE("how long a stream may be quiet is said in whole seconds") {
   for (const auto* said : {"500ms", "1500ms", "19h"})
-    CHECK(refusal("idle", std::string_view(said)).find("must be whole seconds, 1s to 18h") !=
+    CHECK(refusal("streamIdleTimeout", std::string_view(said)).find("must be whole seconds, 1s to 18h") !=
           std::string::npos);
-  CHECK(trait("idle").text(with("idle", std::string_view("30s"))) == "30 s");
-  CHECK(trait("idle").text({}) == "-");
+  CHECK(trait("streamIdleTimeout").text(with("streamIdleTimeout", std::string_view("30s"))) == "30 s");
+  CHECK(trait("streamIdleTimeout").text({}) == "-");
 }
 
 TEST_CASE("a trait is shown to people and spelled in C++") {
-  const method_traits declared{.safety = safety::read_only,
+  const method_traits declared{.idempotency = idempotency::read_only,
                                .hedge = hedging::on,
                                .criticality = criticality::critical,
                                .timeout = 300ms};
-  CHECK(trait("safety").text(declared) == "readOnly");
-  CHECK(trait("safety").expression(declared) == "::troupe::rpc::safety::read_only");
+  CHECK(trait("idempotency").text(declared) == "readOnly");
+  CHECK(trait("idempotency").expression(declared) == "::troupe::rpc::idempotency::read_only");
   CHECK(trait("hedge").text(declared) == "on");
   CHECK(trait("hedge").expression(declared) == "::troupe::rpc::hedging::on");
-  CHECK(trait("backup").text(declared) == "on");
-  CHECK(trait("backup").expression({.backup = backing::off}) == "::troupe::rpc::backing::off");
+  CHECK(trait("hedgeOnStall").text(declared) == "on");
+  CHECK(trait("hedgeOnStall").expression({.hedge_on_stall = stall_hedging::off}) ==
+        "::troupe::rpc::stall_hedging::off");
   CHECK(trait("criticality").text(declared) == "critical");
   CHECK(trait("criticality").text({}) == "-");
   CHECK(trait("criticality").expression(declared) == "::troupe::rpc::criticality::critical");

@@ -40,14 +40,14 @@ TEST_CASE("levels are even, the same for all calls of a trace, and change with t
   int below_a_tenth = 0, as_before = 0;
   for (std::uint64_t i = 1; i <= count; ++i) {
     const trace_context one{.high = 7, .low = i, .span = i}, next_call{.high = 7, .low = i, .span = ~i};
-    const double level = one.level(1600);
-    REQUIRE(level == next_call.level(1615));
+    const double level = one.shedding_priority(1600);
+    REQUIRE(level == next_call.shedding_priority(1615));
     sum += level;
     below_a_tenth += level < .1;
-    as_before += std::abs(one.level(1616) - level) < .1;
+    as_before += std::abs(one.shedding_priority(1616) - level) < .1;
   }
   CHECK(sum / count == doctest::Approx(.5).epsilon(.02));
   CHECK(below_a_tenth == doctest::Approx(.1 * count).epsilon(.1));
   CHECK(as_before < count / 4);
-  CHECK(trace_context{}.level(0) == 1);
+  CHECK(trace_context{}.shedding_priority(0) == 1);
 }

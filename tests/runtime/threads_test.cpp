@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(blocked_jobs, "the thread pool logs and survives a failure to 
       {.threads_max = 4, .queue_max = 4, .log_error = [&](const std::string&) { ++logged; }});
   {
     const test::no_new_threads limit;
-    CHECK(pool.submit(job()).error().text.starts_with("cannot start the thread for blocking work"));
+    CHECK(pool.submit(job()).error().message.starts_with("cannot start the thread for blocking work"));
   }
   CHECK(pool.submit(job()));
   {

@@ -51,10 +51,10 @@ TEST_CASE("a certificate counts while a root that is believed vouches for it") {
   text.resize(text.rfind("-----BEGIN CERTIFICATE"));
   const auto mixed = parse_credentials(text + roots_in(old));
   REQUIRE(mixed);
-  CHECK(check(*mixed, today).error().text.starts_with("it is of another authority"));
+  CHECK(check(*mixed, today).error().message.starts_with("it is of another authority"));
   CHECK(check(parse_credentials(text + roots_in(old) + roots_in(fresh)).value(), today));
   CHECK(roots_in(fresh).find("PRIVATE") == std::string::npos);
-  CHECK(check(parse_credentials(issue(old, cart, -1s, today).value()).value(), today).error().text ==
+  CHECK(check(parse_credentials(issue(old, cart, -1s, today).value()).value(), today).error().message ==
         "certificate has expired");
 }
 
@@ -66,8 +66,8 @@ TEST_CASE("what is missing in a text is said") {
   const auto says = [](const std::string& text, const char* part) {
     const auto read = parse_credentials(text);
     REQUIRE_FALSE(read);
-    CAPTURE(read.error().text);
-    CHECK(read.error().text.find(part) != std::string::npos);
+    CAPTURE(read.error().message);
+    CHECK(read.error().message.find(part) != std::string::npos);
   };
   says("", "no private key");
   says(issued.substr(key_ends), "no private key");
@@ -121,7 +121,7 @@ TEST_CASE("a mismatched key, an exposed key and a CA file that anyone can change
   test::secret_volume secret;
   const auto files = secret.files();
   const auto fails_with = [&](const std::string& part) {
-    return read_credentials(files).error().text.find(part) != std::string::npos;
+    return read_credentials(files).error().message.find(part) != std::string::npos;
   };
   secret.update(root.issue({}).key_pem, leaf.pem, root.pem);
   CHECK(fails_with("tls.key: there is no certificate of its private key"));
@@ -132,7 +132,7 @@ TEST_CASE("a mismatched key, an exposed key and a CA file that anyone can change
   CHECK(fails_with("ca.crt has mode 0446"));
   fs::permissions(files.key, fs::perms::others_read, fs::perm_options::add);
   CHECK(fails_with("tls.key has mode 0404"));
-  CHECK(read_credentials_file(leaf.key_pem).error().text.find("PRIVATE") == std::string::npos);
+  CHECK(read_credentials_file(leaf.key_pem).error().message.find("PRIVATE") == std::string::npos);
 }
 
 }  // namespace troupe::security

@@ -55,8 +55,8 @@ TEST_CASE("forged, altered, cut, repeated, foreign and unsealed packets change n
   dead.subject = all.peers.at(2)->self;
   dead.incarnation = 99;
   dead.state = membership::state::dead;
-  dead.who = membership::make_attributes("n2", address_of(2));
-  dead.accuser = lie.from.node;
+  dead.attributes = membership::make_attributes("n2", address_of(2));
+  dead.reporter = lie.from.node;
   lie.updates = {dead};
   const auto told = [&](security::keyring with, const std::string& of) {
     peer liar(0, 5000, std::move(with), all.now, of);
@@ -67,7 +67,7 @@ TEST_CASE("forged, altered, cut, repeated, foreign and unsealed packets change n
   nothing_after("another cluster", told(keys, "another"));
   nothing_after("no key", told({}, cluster));
   CHECK(victim.counted("gossip_unknown_keys") == 1 + unknown);
-  CHECK(victim.counted("gossip_unsealed") > 0);
+  CHECK(victim.counted("gossip_plaintext_rejected") > 0);
   // It would have been believed.
   all.receive(victim, told(keys, cluster), somebody);
   CHECK(victim.view() != before);
@@ -159,7 +159,7 @@ TEST_CASE("orders are taken from whoever has a held key, and from nobody else") 
   CHECK(first.seal->obey(sealed, today));
   const auto again = first.seal->obey(sealed, today);
   REQUIRE_FALSE(again);
-  CHECK(again.error().text.find("heard before") != std::string::npos);
+  CHECK(again.error().message.find("heard before") != std::string::npos);
   peer open(7, 1, {}, all.now);
   CHECK(open.seal->obey(sealed, today).error().code == code::failed_precondition);
 }
@@ -184,7 +184,7 @@ TEST_CASE("a node that was down while the keys changed comes back by itself") {
     REQUIRE(all.eventually([&] { return all.all_say(id_of(1), "retired"); }));
     all.start(2, knew_of_it ? ring_of({1, 2}) : keys);
     CHECK(all.eventually([&] { return all.all_know(3) && all.all_say(id_of(2), "primary"); }, 5s));
-    CHECK(all.sum("gossip_under_retired_keys") > 0);
+    CHECK(all.sum("gossip_retired_key_messages") > 0);
   }
 }
 

@@ -14,7 +14,7 @@ TEST_CASE("orders turn a key over: install, use, retire, and retire for good") {
   REQUIRE(ring.install(key_of(1)));
   const auto obey = [&](const std::string& order) {
     const auto done = security::apply_keyring_command(order, today, ring);
-    return done ? *done : done.error().text;
+    return done ? *done : done.error().message;
   };
   CHECK(obey("install " + key_of(2).to_text()) == "key " + id_of(2) + " is installed");
   CHECK(obey("use " + id_of(2)) == "key " + id_of(2) + " is primary");

@@ -82,7 +82,7 @@ TEST_CASE("a key is its 44 characters and nothing else, and its id follows from 
     const auto read = key::parse(wrong);
     REQUIRE_FALSE(read);
     CHECK(read.error().code == code::invalid_argument);
-    if (!wrong.empty()) CHECK(read.error().text.find(wrong) == std::string::npos);
+    if (!wrong.empty()) CHECK(read.error().message.find(wrong) == std::string::npos);
   }
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("a rotation: install, use, retire, and after three days forget") {
   CHECK(keys.find(old)->standing == key_state::retired);
   CHECK(keys.find(old)->secret);
   CHECK(keys.use(old).error().code == code::failed_precondition);
-  CHECK(keys.install(key_of(1)).error().text.find("cannot come back") != std::string::npos);
+  CHECK(keys.install(key_of(1)).error().message.find("cannot come back") != std::string::npos);
   CHECK_FALSE(keys.forget_the_old(99 + keyring::remembered_for));
   CHECK(keys.forget_the_old(100 + keyring::remembered_for));
   CHECK(keys.find(old)->standing == key_state::forgotten);
@@ -134,7 +134,7 @@ TEST_CASE("a ring holds so many keys and no more") {
             " use=281474976710656 at=" + "1099511627776" + (kept ? " " + key_of(i).to_text() : "") + "\n";
   }
   const auto read = parse_ring(text);
-  REQUIRE_MESSAGE(read, read.error().text);
+  REQUIRE_MESSAGE(read, read.error().message);
   CHECK(to_text(*read).size() <= keyring::text_bytes_max);
   CHECK(*parse_ring(to_text(*read)) == *read);
 }
@@ -198,11 +198,11 @@ TEST_CASE("a ring's file comes back as it was, only its owner may read it, and i
   const auto problem = [&] {
     const auto read = read_ring_file(here.file());
     REQUIRE_FALSE(read);
-    CHECK(read.error().text.find(here.file()) != std::string::npos);
+    CHECK(read.error().message.find(here.file()) != std::string::npos);
     return read.error();
   };
   CHECK(problem().code == code::not_found);
-  CHECK(problem().text.find("troupe keys new " + here.file()) != std::string::npos);
+  CHECK(problem().message.find("troupe keyring new " + here.file()) != std::string::npos);
 
   keyring keys;
   const auto old = *keys.install(key_of(1));
@@ -217,11 +217,11 @@ TEST_CASE("a ring's file comes back as it was, only its owner may read it, and i
 
   here.write(to_text(keys), 0640);
   CHECK(problem().code == code::permission_denied);
-  CHECK(problem().text.find("chmod 600") != std::string::npos);
+  CHECK(problem().message.find("chmod 600") != std::string::npos);
   here.write("");
-  CHECK(problem().text.find("has no key") != std::string::npos);
+  CHECK(problem().message.find("has no key") != std::string::npos);
   here.write("# nothing\n\n");
-  CHECK(problem().text.find("has no key") != std::string::npos);
+  CHECK(problem().message.find("has no key") != std::string::npos);
   const auto secret = key_of(5).to_text();
   const auto id = to_string(key_of(5).id());
   for (const auto& flawed : std::vector<std::pair<std::string, std::string>>{
@@ -242,8 +242,8 @@ TEST_CASE("a ring's file comes back as it was, only its owner may read it, and i
     here.write(text);
     const auto said = problem();
     CHECK(said.code == code::invalid_argument);
-    CHECK_MESSAGE(said.text.find(what) != std::string::npos, said.text);
-    CHECK(said.text.find(secret) == std::string::npos);
+    CHECK_MESSAGE(said.message.find(what) != std::string::npos, said.message);
+    CHECK(said.message.find(secret) == std::string::npos);
   }
   here.write(secret + "\n" + key_of(6).to_text() + "\n");
   const auto by_hand = read_ring_file(here.file());

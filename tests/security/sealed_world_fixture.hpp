@@ -37,7 +37,7 @@ struct peer {
       : self{{number + 1}, {life}}, address(address_of(number)), cluster_name(std::move(of)) {
     const auto options = membership::options::local();
     const auto name = "n" + std::to_string(number);
-    seal = std::make_unique<gossip_encryption>(self, name, cluster_name, std::move(keys), options.members_max,
+    seal = std::make_unique<gossip_encryption>(self, name, cluster_name, std::move(keys), options.max_members,
                                                told);
     core = std::make_unique<membership::swim>(options, self, name, address, number + 1, now);
   }
@@ -48,10 +48,10 @@ struct peer {
     std::set<std::string> lines;
     core->for_each([&](const membership::member& one) {
       std::ostringstream line;
-      line << one.self.node.value << "/" << one.self.epoch.value << " " << one.incarnation << " "
+      line << one.id.node.value << "/" << one.id.epoch.value << " " << one.incarnation << " "
            << to_string(one.state) << " " << to_string(one.mode) << " " << one.name << " "
-           << to_string(one.address) << " " << one.document.version << " "
-           << one.since.time_since_epoch().count();
+           << to_string(one.address) << " " << one.registration.version << " "
+           << one.state_since.time_since_epoch().count();
       lines.insert(line.str());
     });
     for (const auto& line : lines) text << line << "\n";
@@ -213,7 +213,7 @@ class world {
     if (packet.empty()) return;
     sent one{now + 1ms, from.address, to, std::move(packet)};
     recorded.push_back(one);
-    if (!cut(one.from, one.to) && random_.unit() >= loss) under_way.push_back(std::move(one));
+    if (!cut(one.from, one.to) && random_.uniform() >= loss) under_way.push_back(std::move(one));
   }
 
   void settle(peer& of) {
@@ -249,7 +249,7 @@ class world {
       const auto opened = who.seal->open(on, message, last_words);
       if (!opened) return {};
       const auto what = membership::decode_sync(*opened, membership::cluster_hash(cluster));
-      REQUIRE_MESSAGE(what, what.error().text);
+      REQUIRE_MESSAGE(what, what.error().message);
       const auto answer = who.core->receive_sync(session, *what, now, who.out);
       return answer && *answer ? say(who, on, **answer) : bytes{};
     };

@@ -50,7 +50,7 @@ TEST_CASE("a request asks as its caller wrote it") {
   CHECK(it->attempt() == attempt_id{9});
   CHECK(it->deadline() == now + 3s);
   CHECK(asking.criticality == rpc::criticality::sheddable);
-  CHECK(it->kind() == rpc::attempt_kind::further);
+  CHECK(it->kind() == rpc::attempt_kind::subsequent);
   CHECK(asking.bounce_at == 4);
   CHECK(asking.bytes == it->bytes());
   CHECK(asking.bytes > 0);

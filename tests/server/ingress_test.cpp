@@ -22,7 +22,7 @@ TEST_CASE("a hello is welcomed, and its node is known from then on") {
   ingress_fixture it;
   auto& shop = it.dial();
   REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
-  CHECK(it.links()[0].state == "not introduced");
+  CHECK(it.links()[0].state == "handshaking");
   CHECK(it.links()[0].node.empty());
   it.say(shop, control_frame_builder(sound_hello()));
   const auto welcome = wire::read_welcome(*shop.next(it.where));
@@ -32,7 +32,7 @@ TEST_CASE("a hello is welcomed, and its node is known from then on") {
   CHECK(welcome->features == wire::feature_set::all());
   CHECK(it.links()[0].state == "open");
   CHECK(it.links()[0].node == "shop-1");
-  CHECK(it.counted("links_accepted") == 1);
+  CHECK(it.counted("connections_accepted") == 1);
 }
 
 TEST_CASE("a hello that cannot be agreed with is told why, and its link is closed") {
@@ -49,10 +49,10 @@ TEST_CASE("a hello that cannot be agreed with is told why, and its link is close
   const auto answer = wire::read_welcome(*shop.next(it.where));
   REQUIRE_FALSE(answer);
   CHECK(answer.error().code == expected);
-  CHECK_FALSE(answer.error().text.empty());
+  CHECK_FALSE(answer.error().message.empty());
   CHECK(it.is_closed(shop));
   CHECK(it.links().empty());
-  CHECK(it.counted("hellos_refused") == 1);
+  CHECK(it.counted("handshakes_rejected") == 1);
 }
 
 TEST_CASE("who does not begin with a hello is no caller: the link is closed without a word") {
@@ -77,13 +77,13 @@ TEST_CASE("a hello that is longer than any honest one is not read to its end") {
   it.say(stranger, control_frame_builder(long_hello));
   CHECK(it.is_closed(stranger));
   CHECK(it.where.on_loop([&] { return stranger.heard.received.empty(); }));
-  CHECK(it.counted("links_never_introduced") == 1);
+  CHECK(it.counted("handshakes_incomplete") == 1);
   CHECK(it.where.on_loop([&] { return it.desk.in_flight(); }) == 0);
   CHECK(it.syncs.empty());
 }
 
 TEST_CASE("who has not said hello makes room for others") {
-  ingress_fixture it({.strangers_max = 2});
+  ingress_fixture it({.max_pending_handshakes = 2});
   auto& shop = it.join();
   auto& first = it.dial();
   auto& second = it.dial();
@@ -104,12 +104,12 @@ TEST_CASE("what only the accepting side may say ends a caller's link") {
   CHECK(it.counted("bad_frames") == 1);
 }
 
-TEST_CASE("links beyond links_max are turned away, until one of them has gone") {
-  ingress_fixture it({.links_max = 2});
+TEST_CASE("links beyond max_connections are turned away, until one of them has gone") {
+  ingress_fixture it({.max_connections = 2});
   auto& first = it.join();
   it.join(sound_hello(8));
   CHECK(it.is_closed(it.dial()));
-  CHECK(it.counted("links_turned_away") == 1);
+  CHECK(it.counted("connections_rejected") == 1);
   CHECK(it.links().size() == 2);
   it.cut(first);
   REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
@@ -265,9 +265,9 @@ TEST_CASE("who does not say hello in time is not waited for any longer") {
   auto& mute = it.dial();
   auto& shop = it.join();
   const auto after = runtime::now();
-  it.close_overdue(before + it.settings.hello_within);
+  it.close_overdue(before + it.settings.handshake_timeout);
   CHECK(it.links().size() == 2);
-  it.close_overdue(after + it.settings.hello_within + 1ms);
+  it.close_overdue(after + it.settings.handshake_timeout + 1ms);
   CHECK(it.is_closed(mute));
   CHECK(it.links().size() == 1);
   it.sync_with(shop);
@@ -278,14 +278,14 @@ TEST_CASE("a link on which nothing is heard is closed, one with a ping now and t
   auto& shop = it.join();
   const auto looked = runtime::now() + 1s;
   it.close_overdue(looked);
-  it.close_overdue(looked + it.settings.idle_max);
+  it.close_overdue(looked + it.settings.idle_timeout);
   CHECK(it.links().size() == 1);
   it.sync_with(shop);
-  const auto again = looked + it.settings.idle_max + 1s;
+  const auto again = looked + it.settings.idle_timeout + 1s;
   it.close_overdue(again);
-  it.close_overdue(again + it.settings.idle_max);
+  it.close_overdue(again + it.settings.idle_timeout);
   CHECK(it.links().size() == 1);
-  it.close_overdue(again + it.settings.idle_max + 1ms);
+  it.close_overdue(again + it.settings.idle_timeout + 1ms);
   CHECK(it.is_closed(shop));
 }
 
@@ -308,10 +308,10 @@ TEST_CASE("a link in the middle of a transfer stays for as long as bytes come") 
   auto now = runtime::now();
   for (std::size_t part = 0; part < 4; ++part) {
     put(text.data() + part * 1000, 1000);
-    it.close_overdue(now += it.settings.idle_max);
+    it.close_overdue(now += it.settings.idle_timeout);
     REQUIRE(it.links().size() == 1);
   }
-  it.close_overdue(now + it.settings.idle_max + 1ms);
+  it.close_overdue(now + it.settings.idle_timeout + 1ms);
   CHECK(it.links().empty());
 }
 
@@ -342,7 +342,7 @@ TEST_CASE("the messages of a sync go in turns, and it is one sync") {
   }
   it.where.on_loop([&] { it.syncs.back().answer({}, ""); });  // nothing to say
   it.sync_with(shop);
-  CHECK(it.counted("exchanges_answered") == 1);
+  CHECK(it.counted("gossip_syncs_served") == 1);
   CHECK(it.syncs_cut == 0);
 }
 
@@ -380,7 +380,7 @@ TEST_CASE("a caller that does not read what it is answered is not read from eith
   REQUIRE(it.where.eventually([&] { return it.syncs.size() == 1; }));
   it.where.on_loop([&] { shop.connection->pause_reading(); });
   it.where.on_loop([&] { it.syncs[0].answer(sized(32u << 20), ""); });
-  REQUIRE(link().queued_bytes > it.shared.links.high_water);
+  REQUIRE(link().queued_bytes > it.shared.links.high_watermark);
   const auto received = link().received_bytes;
   it.say(shop, control_frame_builder(wire::ping{42}));
   for (int round = 0; round < 100; ++round) it.where.on_loop([] {});
@@ -414,7 +414,7 @@ TEST_CASE("requests of this very process need no link, and neither do their canc
 }
 
 TEST_CASE("the write timeout closes a link whose peer reads nothing, and no idle one") {
-  ingress_fixture it({.idle_max = 1h, .write_timeout = 10s});
+  ingress_fixture it({.idle_timeout = 1h, .write_timeout = 10s});
   auto& stalled = it.join();
   auto& idle = it.join(sound_hello(8));
   it.say(stalled, wire::sync_frame(sized(1)));
@@ -432,7 +432,7 @@ TEST_CASE("the write timeout closes a link whose peer reads nothing, and no idle
 }
 
 TEST_CASE("one peer cannot take all links") {
-  ingress_fixture it({.links_max = 8});
+  ingress_fixture it({.max_connections = 8});
   for (int i = 0; i < 4; ++i) it.join();
   auto& surplus = it.dial();
   it.say(surplus, control_frame_builder(sound_hello()));

@@ -69,9 +69,9 @@ struct large_senders {
 TEST_CASE("large messages that together exceed a limit all arrive, and small ones pass meanwhile") {
   server_options options;
   auto who = large_senders::peers::one;
-  SUBCASE("the peer's limit") { options.peer_bytes_max = 8u << 20; }
+  SUBCASE("the peer's limit") { options.max_peer_bytes = 8u << 20; }
   SUBCASE("the node's limit") {
-    options.request_bytes_max = 1u << 20;
+    options.max_request_bytes = 1u << 20;
     who = large_senders::peers::many;
   }
   ingress_fixture it(options);
@@ -82,7 +82,7 @@ TEST_CASE("large messages that together exceed a limit all arrive, and small one
   CHECK(received < 4u << 20);
   it.sync_with(it.join());
   CHECK(senders.finish(12));
-  CHECK(it.counted("links_closed") == 0);
+  CHECK(it.counted("connections_closed") == 0);
 }
 
 TEST_CASE("a stalled message is given up, and the links that waited for it are not") {
@@ -90,11 +90,11 @@ TEST_CASE("a stalled message is given up, and the links that waited for it are n
   auto who = large_senders::peers::one;
   duration patience = 1s;
   SUBCASE("at the peer's limit, after the idle timeout") {
-    options.peer_bytes_max = 8u << 20;
-    patience += options.idle_max;
+    options.max_peer_bytes = 8u << 20;
+    patience += options.idle_timeout;
   }
   SUBCASE("at the node's limit, at the next check") {
-    options.request_bytes_max = 1u << 20;
+    options.max_request_bytes = 1u << 20;
     who = large_senders::peers::many;
   }
   ingress_fixture it(options);
@@ -102,8 +102,8 @@ TEST_CASE("a stalled message is given up, and the links that waited for it are n
   REQUIRE(senders.stall());
   const auto now = runtime::now();
   it.close_overdue(now);
-  CHECK(it.counted("links_closed") == 0);
+  CHECK(it.counted("connections_closed") == 0);
   it.close_overdue(now + patience);
-  CHECK(it.counted("links_closed") == 1);
+  CHECK(it.counted("connections_closed") == 1);
   CHECK(senders.finish(11));
 }

@@ -119,12 +119,13 @@ TEST_CASE("waiting producers resume oldest first, a batch at a time, and an empt
 
 TEST_CASE("one peer gets half of the links, and one address its own limit") {
   const auto here = *parse_endpoint("10.0.0.1:1"), there = *parse_endpoint("10.0.0.2:1");
-  peer_table peers({.links_max = 20, .address_links_max = 15}, mebibyte);
+  peer_table peers({.max_connections = 20, .max_connections_per_address = 15}, mebibyte);
   for (int i = 0; i < 10; ++i) REQUIRE(peers.add_link("greedy", here));
-  CHECK(peers.add_link("greedy", there).error().text.find("server.links_max") != std::string::npos);
+  CHECK(peers.add_link("greedy", there).error().message.find("server.max_connections") != std::string::npos);
   for (std::uint64_t node = 1; node <= 5; ++node)
     CHECK(peers.add_link(peer_table::name_of(nullptr, {node}, here), here));
-  CHECK(peers.add_link("late", here).error().text.find("server.address_links_max") != std::string::npos);
+  CHECK(peers.add_link("late", here).error().message.find("server.max_connections_per_address") !=
+        std::string::npos);
   CHECK(peers.add_link("late", there));
   peers.remove_link("greedy", here);
   CHECK(peers.add_link("greedy", here));

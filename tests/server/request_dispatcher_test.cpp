@@ -26,7 +26,7 @@ using troupe::server::test::request_text;
 
 /// A dispatcher with one service, one caller in this process, and what it was answered.
 struct dispatcher_fixture {
-  explicit dispatcher_fixture(hosting how = {})
+  explicit dispatcher_fixture(service_config how = {})
       : echo({.name = "test.Echo",
               .how = std::move(how),
               .authorizer = troupe::server::test::echo_authorizer()}) {
@@ -103,14 +103,14 @@ TEST_CASE("a request goes to its service's queue, counts as in flight, and its a
   CHECK(it.answer().getAttemptId() == 3);
   CHECK(it.answer().isResults());
   CHECK(it.answer().getLoad().getInFlight() == 2);  // itself included
-  CHECK(it.answer().getLoad().getYours() == 2);
+  CHECK(it.answer().getLoad().getConnectionInFlight() == 2);
   CHECK(it.dispatcher.in_flight() == 1);
   CHECK(it.local.in_flight_of(&it.echo) == 1);
   CHECK(it.echo.core.counters().requests == 2);
 }
 
 TEST_CASE("who is not let in is answered at once, with the load") {
-  dispatcher_fixture it({.in_flight_max = 2});
+  dispatcher_fixture it({.max_in_flight = 2});
   SUBCASE("its service is not here") {
     it.dispatcher.on_request(arrives({}, runtime::now()), it.local, nullptr);
     CHECK(code_from_wire(it.answer().getFailure().getCode()) == code::unavailable);
@@ -136,9 +136,9 @@ TEST_CASE("who is not let in is answered at once, with the load") {
   SUBCASE("it meets more others than it wants to, who wait") {
     it.send();
     it.send({.bounce_at = 1});
-    CHECK(it.answer().getFailure().getBounced());
+    CHECK(it.answer().getFailure().getRedirected());
     CHECK(it.answer().getLoad().getInFlight() == 1);
-    CHECK(it.echo.core.counters().bounced == 1);
+    CHECK(it.echo.core.counters().redirected == 1);
   }
 }
 
@@ -154,7 +154,7 @@ TEST_CASE("a drain is over when the last request has left, and whoever waits for
 
 TEST_CASE("whose link was made without bouncing is let in, whatever its requests say") {
   dispatcher_fixture it;
-  it.local.features = wire::feature_set::all().without(wire::feature::bouncing);
+  it.local.features = wire::feature_set::all().without(wire::feature::redirects);
   it.send();
   it.send({.bounce_at = 1});
   CHECK(it.answers.empty());
@@ -174,7 +174,7 @@ TEST_CASE("a request whose link has gone is executed or not, and answered to nob
 }
 
 TEST_CASE("a handler that goes on beyond its request's deadline frees the room, and is told") {
-  dispatcher_fixture it({.in_flight_max = 2});
+  dispatcher_fixture it({.max_in_flight = 2});
   const auto full = [&] {
     const auto before = it.answers.size();
     it.send({.criticality = rpc::criticality::critical});
@@ -236,7 +236,7 @@ TEST_CASE("an injected fault holds requests back, or fails them") {
 
 TEST_CASE("results over the frame's limit are answered with an error in their place") {
   dispatcher_fixture it;
-  it.shared.links.frames.words_max = 128;
+  it.shared.links.frames.max_message_size = 1u << 10;
   it.send({.attempt = 5});
   auto waiting = it.take();
   CHECK(waiting.at(0)->take_turn(nullptr, runtime::now()));
@@ -312,7 +312,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
   }
   const auto failure = it.answer().getFailure();
   CHECK(failure.getCode() == static_cast<std::uint16_t>(code::resource_exhausted));
-  CHECK(std::string(failure.getText()).find("server.peer_bytes_max") != std::string::npos);
+  CHECK(std::string(failure.getMessage()).find("server.max_peer_bytes") != std::string::npos);
 }
 
 TEST_CASE("a request with aliased pointers fails before any handler sees it") {

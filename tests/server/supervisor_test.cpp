@@ -176,7 +176,7 @@ TEST_CASE("a second service of one name is refused, and the first one stays") {
   const auto again = it.start(it.spec());
   REQUIRE_FALSE(again);
   CHECK(again.error().code == code::already_exists);
-  CHECK(again.error().text.find(service_name) != std::string::npos);
+  CHECK(again.error().message.find(service_name) != std::string::npos);
   CHECK(it.ran_on.size() == 1);
   CHECK(it.runs());
 }
@@ -188,7 +188,7 @@ TEST_CASE("a service that cannot be constructed is forgotten, and its name is fr
     const auto told = it.start(it.spec(runs_on));
     REQUIRE_FALSE(told);
     CHECK(told.error().code == code::internal);
-    CHECK(told.error().text.find("no disk") != std::string::npos);
+    CHECK(told.error().message.find("no disk") != std::string::npos);
     CHECK(it.told().empty());
     CHECK(it.next_restart() == never);
   }
@@ -263,7 +263,7 @@ TEST_CASE("a fault is set for a service that is here, and for no other") {
   const auto unknown = it.in_turn([&] { return it.services().set_fault("test.Other", {}); });
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().code == code::not_found);
-  CHECK(unknown.error().text == "node pay-2 does not serve test.Other");
+  CHECK(unknown.error().message == "node pay-2 does not serve test.Other");
 }
 
 TEST_CASE("once stopped, all services end and none begins") {

@@ -170,7 +170,7 @@ TEST_SUITE("contenders") {
     const auto made = make_policy("best", {}, contest_seed);
     REQUIRE(!made);
     CHECK(made.error().code == code::invalid_argument);
-    CHECK(made.error().text.find("p2c_peak_ewma") != std::string::npos);
+    CHECK(made.error().message.find("p2c_peak_ewma") != std::string::npos);
     policy_context of;
     of.servers = 1;
     CHECK(make_policy("hcl_q.99", of, contest_seed));

@@ -20,7 +20,7 @@ bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
   std::erase_if(workload.arrivals.recorded, [&](const auto& call) { return call.arrives < start; });
   for (auto* calls : {&workload.arrivals.recorded, &workload.arrivals.follow_ups})
     for (auto& call : *calls) call.timeout = call.timeout * 4 / 5;
-  return test::play(workload, {"troupe"}, seed).figures.at("lost@judged") == 0;
+  return test::play(workload, {"troupe"}, seed).figures.at("failed@judged") == 0;
 }
 
 }  // namespace
@@ -34,13 +34,13 @@ TEST_CASE("on workloads that FIFO servers complete with a fifth to spare, at mos
     CAPTURE(seed);
     CAPTURE(workload.description);
     const auto figures = test::play(workload.scenario, {"troupe"}, seed).figures;
-    const auto calls = figures.at("ended@judged");
+    const auto calls = figures.at("completed@judged");
     REQUIRE(calls > 0);
     const auto allowed = std::max(1.0, calls / 1000);
     if (fits_fifo_servers(workload.scenario, seed)) {
       ++feasible;
-      CHECK(figures.at("lost@judged") <= allowed);
-    } else if (figures.at("lost@judged") > allowed) {
+      CHECK(figures.at("failed@judged") <= allowed);
+    } else if (figures.at("failed@judged") > allowed) {
       ++worse_than_round_robin;
     }
   }

@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* chain = R"(
 load = 3
-lasts = "8s"
+duration = "8s"
 warm_up = "3s"
 [[service]]
 name = "front"
@@ -25,7 +25,7 @@ work = "1ms"
 
 std::string wrong_in(const std::string& text) {
   const auto read = parse_graph_scenario(text, "test.toml");
-  return read ? "" : read.error().text;
+  return read ? "" : read.error().message;
 }
 
 graph_outcome run_chain(const std::string& rule) {

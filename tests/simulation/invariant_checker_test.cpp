@@ -37,7 +37,7 @@ struct hearing {
                                  std::uint64_t epoch = 1) {
     const auto real = record(1, epoch);
     membership::event made{kind, {}};
-    made.subject.self = real.self;
+    made.subject.id = real.self;
     made.subject.name = real.who->name;
     made.subject.address = real.who->address;
     made.subject.incarnation = incarnation;
@@ -57,7 +57,7 @@ struct hearing {
   circumstances why{never, true, 0s};
 };
 
-cluster_options calm_options() { return {.mode = *find_mode("ours"), .seed = 1}; }
+cluster_options calm_options() { return {.mode = *find_mode("troupe"), .seed = 1}; }
 
 }  // namespace
 
@@ -159,10 +159,10 @@ TEST_CASE("a forger on the wire is caught by the rules") {
         }) == 1);
   CHECK(caught([](membership::packet& what) {
           for (auto& fact : what.updates)
-            if (fact.document) {
-              auto other = *fact.document;
+            if (fact.registration) {
+              auto other = *fact.registration;
               other.zone = "elsewhere";
-              fact.document = std::make_shared<const membership::registration>(std::move(other));
+              fact.registration = std::make_shared<const membership::registration>(std::move(other));
             }
         }) == 3);
   CHECK(caught([](membership::packet& what) {
@@ -174,14 +174,14 @@ TEST_CASE("a forger on the wire is caught by the rules") {
 TEST_CASE("rule 5 and rule 9 are checked on whole clusters: one that cannot heal, one that is silent") {
   const auto read = parse_cluster_scenario(R"(
     nodes = 8
-    lasts = "100s"
+    duration = "100s"
     settle = "30s"
-    settings = { healing = 0, digests = 0, exchange_period = 3600 }
-    fault = [{ kind = "cut", nodes = [0, 1, 2, 3], at = "1s", lasts = "90s" }]
+    settings = { partition_healing = 0, digests = 0, push_pull_interval = 3600 }
+    fault = [{ kind = "cut", nodes = [0, 1, 2, 3], at = "1s", duration = "90s" }]
   )",
                                            "test.toml");
-  REQUIRE_MESSAGE(read, (read ? "" : read.error().text));
-  const auto came = run_scenario(read->front(), *find_mode("ours"), 1);
+  REQUIRE_MESSAGE(read, (read ? "" : read.error().message));
+  const auto came = run_scenario(read->front(), *find_mode("troupe"), 1);
   REQUIRE(came.broken);
   CHECK(came.broken->invariant == 5);
 

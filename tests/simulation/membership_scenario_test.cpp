@@ -16,7 +16,7 @@ using namespace troupe;
 using namespace troupe::simulator;
 
 TEST_CASE("the same seed gives the same run, packet by packet") {
-  const auto ours = *find_mode("ours");
+  const auto ours = *find_mode("troupe");
   for (std::uint64_t seed = 31; seed < 36; ++seed) {
     const auto what = draw_schedule(seed);
     const auto once = run_scenario(what, ours, seed);
@@ -28,11 +28,11 @@ TEST_CASE("the same seed gives the same run, packet by packet") {
 }
 
 TEST_CASE("a schedule that was written down is the same schedule") {
-  const auto ours = *find_mode("ours");
+  const auto ours = *find_mode("troupe");
   for (std::uint64_t seed = 50; seed < 60; ++seed) {
     const auto what = draw_schedule(seed);
     const auto read = parse_cluster_scenario(text_of(what), "again.toml");
-    REQUIRE_MESSAGE(read, (read ? "" : read.error().text));
+    REQUIRE_MESSAGE(read, (read ? "" : read.error().message));
     REQUIRE(read->size() == 1);
     CHECK(read->front().seed == seed);
     CHECK(read->front().faults == what.faults);
@@ -72,7 +72,7 @@ TEST_CASE("every scenario of the table is read, and its figures are there when i
   for (const auto& file : *files) {
     CAPTURE(file.string());
     const auto cells = read_cluster_scenario(file);
-    REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().text));
+    REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
     auto brief = cells->front();
     if (!brief.shown_by.empty()) continue;
     // The shape of the thing, not its size.
@@ -84,7 +84,7 @@ TEST_CASE("every scenario of the table is read, and its figures are there when i
       each.lasts = std::min<duration>(each.lasts, 45s);
       if (each.until > duration{0}) each.until = std::min<duration>(each.until, 50s);
     }
-    auto came = run_scenario(brief, *find_mode("ours"), 1);
+    auto came = run_scenario(brief, *find_mode("troupe"), 1);
     add_quantiles(came.samples, came.figures);
     for (const auto& figure : brief.figures)
       if (!figure.starts_with("sum of")) CHECK_MESSAGE(came.figures.contains(figure), figure);
@@ -94,35 +94,35 @@ TEST_CASE("every scenario of the table is read, and its figures are there when i
 TEST_CASE("a scenario file that is wrong is told so, with its line") {
   const auto complaint = [](const std::string& text) {
     const auto read = parse_cluster_scenario(text, "mine.toml");
-    return read ? std::string() : read.error().text;
+    return read ? std::string() : read.error().message;
   };
   CHECK(complaint("nodes = 0").find("mine.toml, line 1: nodes is a whole number from 1 to") !=
         std::string::npos);
   CHECK(complaint("nodes = 5\nmodes = [\"theirs\"]").find("no mode 'theirs'") != std::string::npos);
   CHECK(complaint("[[fault]]\nat = \"1s\"").find("has no kind") != std::string::npos);
-  CHECK(complaint("[settings]\nsuspicion_alpha = 99").find("suspicion_alpha") != std::string::npos);
+  CHECK(complaint("[settings]\nsuspicion_multiplier = 99").find("suspicion_multiplier") != std::string::npos);
   CHECK(complaint("speed = 1").find("speed means nothing") != std::string::npos);
 }
 
 TEST_CASE("the table has figures, published ones, ratios and aims; JSON and pictures have the same runs") {
   auto cells = parse_cluster_scenario(R"(
     title = "a crash"
-    modes = ["ours", "memberlist"]
-    figures = ["gone_all_s_p50"]
+    modes = ["troupe", "memberlist"]
+    metrics = ["gone_all_s_p50"]
     nodes = 12
-    lasts = "40s"
+    duration = "40s"
     fault = [{ kind = "crash", at = "5s" }]
-    published = [{ figure = "gone_all_s_p50", value = 10, source = "somebody" }]
-    aim = [{ figure = "gone_all_s_p50", at_most = 30 }, { figure = "gone_all_s_p50", at_most = 0.1 }]
+    published = [{ metric = "gone_all_s_p50", value = 10, source = "somebody" }]
+    threshold = [{ metric = "gone_all_s_p50", at_most = 30 }, { metric = "gone_all_s_p50", at_most = 0.1 }]
   )",
                                       "small.toml");
-  REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().text));
+  REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
   const trial_options how{.seeds = {1, 2}};
   const auto results = hold_trials(std::move(*cells), how);
   const auto text = table(results);
   CAPTURE(text);
-  for (const char* part :
-       {"memberlist", "published", "ours/published", "  met: ours", "  missed: ours", "crash 2", "somebody"})
+  for (const char* part : {"memberlist", "published", "troupe/published", "  met: troupe", "  missed: troupe",
+                           "crash 2", "somebody"})
     CHECK_MESSAGE(text.find(part) != std::string::npos, part);
   CHECK(json(results, how).find("\"by_seed\"") != std::string::npos);
   const auto folder =

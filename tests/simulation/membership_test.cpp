@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint64_t seeds[] = {1, 2, 3, 4, 5};
 
-cluster_options calm_options(std::uint64_t seed) { return {.mode = *find_mode("ours"), .seed = seed}; }
+cluster_options calm_options(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
 
 /// A cluster with a rule broken is a failed test, wherever it ends.
 class watched_cluster : public cluster {
@@ -44,7 +44,7 @@ class watched_cluster : public cluster {
       if (node != subject && seen_by_all().seen(node, subject) != wanted) return false;
     return true;
   }
-  std::uint64_t wrong_deaths() const { return seen_by_all().counted().wrong_deaths; }
+  std::uint64_t false_deaths() const { return seen_by_all().counted().false_deaths; }
 };
 
 fault cut_off(std::uint32_t below) {
@@ -66,7 +66,7 @@ TEST_CASE("joiners of one seed all know each other and their services within sec
       for (std::uint32_t node = 0; node < size; ++node) net.add();
       for (std::uint32_t node = 0; node < size; ++node) net.start(node, {0});
       CHECK(net.run_until(size <= 16 ? 3s : 12s, [&] { return net.agree(); }));
-      CHECK(net.counted().largest_packet <= membership::options{}.packet_bytes_max);
+      CHECK(net.counted().largest_packet <= membership::options{}.max_packet_bytes);
       CHECK(net.events(event_kind::joined) == size * (size - 1));
     }
   }
@@ -110,7 +110,7 @@ TEST_CASE("5% of loss declares nobody dead, and all still agree") {
     net.set_faults({lossy(.05)});
     net.run(300s);
     CHECK(net.network_counters().lost > 100);
-    CHECK(net.wrong_deaths() == 0);
+    CHECK(net.false_deaths() == 0);
     net.set_faults({});
     CHECK(net.run_until(30s, [&] { return net.agree(); }));
   }
@@ -130,7 +130,7 @@ TEST_CASE("a crash is known to all within the suspicion's bounds") {
       REQUIRE(took);
       CHECK(*took >= bounds.shortest);
       if (size >= 16) CHECK(*took <= bounds.shortest + 8s);
-      CHECK(net.wrong_deaths() == 0);
+      CHECK(net.false_deaths() == 0);
     }
   }
 }
@@ -143,7 +143,7 @@ TEST_CASE("nine tenths of a cluster crash: the survivors know within a minute") 
     net.run(5s);
     for (std::uint32_t node = 20; node < 200; ++node) net.crash(node);
     CHECK(net.run_until(75s, [&] { return net.agree(); }));
-    CHECK(net.wrong_deaths() == 0);
+    CHECK(net.false_deaths() == 0);
   }
 }
 
@@ -156,7 +156,7 @@ TEST_CASE("on one machine a crash is known to all within a few seconds") {
     net.grow(6);
     net.crash(2);
     CHECK(net.run_until(4s, [&] { return net.all_see(2, state::dead); }));
-    CHECK(net.wrong_deaths() == 0);
+    CHECK(net.false_deaths() == 0);
   }
 }
 
@@ -180,17 +180,17 @@ TEST_CASE(
   for (const auto seed : seeds) {
     CAPTURE(seed);
     auto options = calm_options(seed);
-    options.mode.settings.members_max = 1000;
+    options.mode.settings.max_members = 1000;
     watched_cluster all(options);
     all.grow(hosts);
     for (std::uint32_t guest = 0; guest < guests + at_once; ++guest) {
       if (guest < guests) all.start(all.add(), {guest % hosts});
       if (guest >= at_once) all.leave(hosts + guest - at_once, 500ms);
       all.run(20ms);
-      REQUIRE(all.brain(0).members().size() <= options.mode.settings.members_max);
+      REQUIRE(all.brain(0).members().size() <= options.mode.settings.max_members);
     }
     CHECK_MESSAGE(all.run_until(10s, [&] { return all.agree(); }), all.seen_by_all().disagreement());
-    CHECK(all.wrong_deaths() == 0);
+    CHECK(all.false_deaths() == 0);
   }
 }
 
@@ -273,8 +273,8 @@ TEST_CASE("documents too large for a packet reach everybody by stream") {
     CHECK(!net.agree());
     CHECK(net.run_until(10s, [&] { return net.agree(); }));
     for (const auto node : net.running_nodes())
-      CHECK(net.brain(node).find(net.id(7))->document.services.size() == 80);
-    CHECK(net.counted().largest_packet <= membership::options{}.packet_bytes_max);
+      CHECK(net.brain(node).find(net.id(7))->registration.services.size() == 80);
+    CHECK(net.counted().largest_packet <= membership::options{}.max_packet_bytes);
   }
 }
 

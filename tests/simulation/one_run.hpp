@@ -31,7 +31,7 @@ entrant entry(const std::string& name) {
 
 inline scenario read_one(const std::string& text) {
   auto read = parse_scenario(text, "test.toml");
-  REQUIRE_MESSAGE(read, (read ? "" : read.error().text));
+  REQUIRE_MESSAGE(read, (read ? "" : read.error().message));
   REQUIRE(read->size() == 1);
   return read->front();
 }
@@ -39,7 +39,7 @@ inline scenario read_one(const std::string& text) {
 inline outcome play(const scenario& what, const entrant& who = entry<at_random>("at_random"),
                     std::uint64_t seed = 1) {
   auto came = run(what, who, seed);
-  REQUIRE_MESSAGE(came, (came ? "" : came.error().text));
+  REQUIRE_MESSAGE(came, (came ? "" : came.error().message));
   return std::move(*came);
 }
 

@@ -50,7 +50,7 @@ TEST_CASE("under overload, goodput is at least 90%, and critical calls and modes
         CHECK(figures.at("critical_errors_percent") < 5);
         figures = test::play(one_greedy, {"troupe"}).figures;
         CHECK(figures.at("goodput") >= 90 * replicas);
-        CHECK(figures.at("modest_errors_percent") < 5);
+        CHECK(figures.at("light_clients_errors_percent") < 5);
       }
 }
 
@@ -68,7 +68,7 @@ TEST_CASE("two seconds after an overload has ended and its queue has emptied, no
         recovery.windows = {{"overload", 0s, 6s}, {"after", 6s + deadline + 2s, 24s}};
         const auto figures = test::play(recovery, {"troupe"}).figures;
         CHECK(figures.at("errors_percent@overload") > 75);
-        CHECK(figures.at("lost@after") == 0);
+        CHECK(figures.at("failed@after") == 0);
       }
 }
 

@@ -63,7 +63,7 @@ class generator {
 
  private:
   bool one_in(std::uint32_t n) { return random_.below(n) == 0; }
-  double log_uniform(double low, double high) { return low * std::pow(high / low, random_.unit()); }
+  double log_uniform(double low, double high) { return low * std::pow(high / low, random_.uniform()); }
 
   /// The workload begins two seconds after the last of these calls has ended.
   void add_overload(double base_work) {
@@ -118,7 +118,7 @@ class generator {
     if (source.distribution == work_distribution::exponential) request.work *= random_.exponential(1);
     // Pareto with shape 1.5 and mean 1.
     if (source.distribution == work_distribution::heavy_tail)
-      request.work /= 3 * std::pow(1 - random_.unit(), 1 / 1.5);
+      request.work /= 3 * std::pow(1 - random_.uniform(), 1 / 1.5);
     if (source.distribution == work_distribution::sometimes_awaits && one_in(2))
       request.awaits = from_seconds(40 * source.mean_work);
     request.work = std::max(request.work, 1e-6);
@@ -126,7 +126,7 @@ class generator {
   }
 
   void insert_idle_gap(double length) {
-    const auto gap_start = from_seconds(length * random_.unit());
+    const auto gap_start = from_seconds(length * random_.uniform());
     const auto gap = from_seconds(log_uniform(1, 30));
     for (auto& each : calls_)
       if (each.request.arrives > gap_start) each.request.arrives += gap;
@@ -193,9 +193,9 @@ class generator {
     scenario.warm_up = duration::zero();
     scenario.lasts = recorded.back().arrives + 1ms;
     scenario.tick = 1h;
-    scenario.calls = one_in(2) ? calls::idempotent : calls::unsafe;
+    scenario.calls = one_in(2) ? calls::idempotent : calls::non_idempotent;
     scenario.windows.push_back({"judged", start_ - 1s, 1000h});
-    description_ << (scenario.calls == calls::idempotent ? "; idempotent" : "; unsafe");
+    description_ << (scenario.calls == calls::idempotent ? "; idempotent" : "; non-idempotent");
   }
 
   random_source random_;

@@ -23,7 +23,7 @@ namespace {
 
 using namespace troupe;
 using namespace troupe::router;
-using rpc::safety;
+using rpc::idempotency;
 
 constexpr duration network = 100us;
 
@@ -115,8 +115,9 @@ class world {
         keep_links_alive();
       } else if (next == next_arrival_) {
         next_arrival_ = now + from_seconds(random_.exponential(1 / rate_));
-        core_.begin({.service = service_, .traits = {.safety = safety::idempotent}, .deadline = now + 2s},
-                    now, out_);
+        core_.begin(
+            {.service = service_, .traits = {.idempotency = idempotency::idempotent}, .deadline = now + 2s},
+            now, out_);
       } else {
         core_.tick(now, out_);
       }
@@ -153,7 +154,7 @@ class world {
 
   void perform() {
     for (const auto& wanted : out_) {
-      if (const auto* sent = std::get_if<transmit>(&wanted)) {
+      if (const auto* sent = std::get_if<send_attempt>(&wanted)) {
         const auto who = static_cast<std::uint32_t>(sent->to.value - 10);
         ++attempts[who];
         if (sent->number == 1) {
@@ -162,7 +163,7 @@ class world {
         }
         after(network,
               [this, who, attempt = sent->attempt, by = now + sent->remaining] { arrive(who, attempt, by); });
-      } else if (const auto* off = std::get_if<withdraw>(&wanted)) {
+      } else if (const auto* off = std::get_if<cancel_attempt>(&wanted)) {
         withdrawn_[off->attempt] = true;
       } else if (const auto* done = std::get_if<finish>(&wanted)) {
         ++finished;
@@ -239,7 +240,7 @@ class world {
     said.spent = spent;
     after(network, [this, who, attempt, code, load = said] {
       core_.heard_from(id_of(who), now);
-      core_.answered(attempt, {retry::attempt_outcome::answered, code, {}, &load}, now, out_);
+      core_.answered(attempt, {retry::attempt_outcome::responded, code, {}, &load}, now, out_);
     });
   }
 

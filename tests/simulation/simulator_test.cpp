@@ -39,11 +39,12 @@ class hesitant : public at_random {
 std::string complaint(const std::string& text) {
   const auto read = parse_scenario(text, "test.toml");
   REQUIRE(!read);
-  return read.error().text;
+  return read.error().message;
 }
 
 constexpr const char* one_server =
-    "routers = 1\n[run]\nlasts = '400s'\nwarm_up = '10s'\ndeadline = '60s'\n[network]\nround_trip = '2us'\n";
+    "routers = 1\n[run]\nduration = '400s'\nwarm_up = '10s'\ndeadline = '60s'\n[network]\nround_trip = "
+    "'2us'\n";
 
 /// Mean wait in an M/M/c queue, in mean services (Erlang's C formula).
 double erlang_wait(int servers, double load) {
@@ -58,7 +59,7 @@ double erlang_wait(int servers, double load) {
 constexpr const char* all_troubles = R"(
 routers = 5
 [run]
-lasts = '12s'
+duration = '12s'
 warm_up = '1s'
 deadline = '300ms'
 attempts = 3
@@ -66,7 +67,7 @@ attempt_timeout = '100ms'
 [servers]
 count = 8
 workers = 2
-in_flight_max = 20
+max_in_flight = 20
 [work]
 mean = '5ms'
 [arrivals]
@@ -76,7 +77,7 @@ keys = 50
 hot_key = 0.2
 [network]
 zones = 2
-across_zones = '1ms'
+cross_zone_delay = '1ms'
 report_delay = '50ms'
 incident = []
 [[incident]]
@@ -103,7 +104,7 @@ from = '2s'
 kind = 'outlier'
 servers = [5, 5]
 from = '2s'
-takes = '1s'
+latency = '1s'
 [[incident]]
 kind = 'appears'
 servers = [6, 6]
@@ -114,11 +115,11 @@ speed = 0.2
 kind = 'restart'
 servers = [4, 5]
 from = '6s'
-every = '2s'
+interval = '2s'
 drain = '300ms'
-gone = '500ms'
+downtime = '500ms'
 speed = 0.5
-cold = '500ms'
+cold_start = '500ms'
 [[incident]]
 kind = 'slow'
 servers = [7, 7]
@@ -176,7 +177,7 @@ TEST_CASE("a speed that changes in the middle of a shared request changes the re
   const auto what = read_one(R"(
 routers = 1
 [run]
-lasts = '3s'
+duration = '3s'
 warm_up = '0s'
 [servers]
 count = 1
@@ -219,19 +220,19 @@ TEST_CASE("every request ends exactly once, whatever goes wrong, and everybody m
         CAPTURE(who.name);
         auto came = play(what, who, seed);
         CHECK(came.figures["requests"] == requests);
-        CHECK(std::abs(came.figures["ended"] - requests) <= 1);  // one at the very edge of the warm-up
+        CHECK(std::abs(came.figures["completed"] - requests) <= 1);  // one at the very edge of the warm-up
         CHECK(came.figures["attempts_per_request"] <= 3.01);
       }
     }
   }
 }
 
-TEST_CASE("unsafe calls of the router are never executed twice") {
+TEST_CASE("non-idempotent calls of the router are never executed twice") {
   auto what = read_one(troubles("fifo"));
-  what.calls = calls::unsafe;
+  what.calls = calls::non_idempotent;
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     CAPTURE(seed);
-    CHECK(play(what, {"troupe"}, seed).figures["repeats"] == 0);
+    CHECK(play(what, {"troupe"}, seed).figures["retries"] == 0);
   }
 }
 
@@ -239,13 +240,13 @@ TEST_CASE("where news is old, requests that bounce cut the tail, within the allo
   const auto what = read_one(R"(
 routers = 60
 [run]
-lasts = '12s'
+duration = '12s'
 [servers]
 count = 20
 workers = 4
 [speed]
-draw = [{ low = 1, chance = 1 }, { low = 3, chance = 1 }]
-every = '50ms'
+draw = [{ low = 1, weight = 1 }, { low = 3, weight = 1 }]
+interval = '50ms'
 [work]
 mean = '4ms'
 [arrivals]
@@ -255,11 +256,12 @@ capacity = 'mean'
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
     CAPTURE(seed);
     auto bouncing = play(what, {"dynamic_score"}, seed);
-    auto patient = play(what, {"dynamic_score", {{"bounce_cost", 36000}}}, seed);
+    auto patient = play(what, {"dynamic_score", {{"redirect_cost", 36000}}}, seed);
     CHECK(bouncing.figures["p99_ms"] < .9 * patient.figures["p99_ms"]);
-    CHECK(bouncing.figures["asked_per_request"] <= .505);
-    CHECK(bouncing.figures["asked_per_request"] > bouncing.figures["probes_per_request"] + .02);
-    CHECK(patient.figures["asked_per_request"] == patient.figures["probes_per_request"]);
+    CHECK(bouncing.figures["probes_and_redirects_per_request"] <= .505);
+    CHECK(bouncing.figures["probes_and_redirects_per_request"] >
+          bouncing.figures["probes_per_request"] + .02);
+    CHECK(patient.figures["probes_and_redirects_per_request"] == patient.figures["probes_per_request"]);
     CHECK(bouncing.figures["attempts_per_request"] == doctest::Approx(1).epsilon(.001));
     CHECK(play(what, {"troupe"}, seed).figures["p99_ms"] < .9 * patient.figures["p99_ms"]);
   }
@@ -274,7 +276,7 @@ workers = 4
 [arrivals]
 load = 0.5
 [run]
-lasts = '60s'
+duration = '60s'
 [[incident]]
 kind = 'sinkhole'
 servers = [0, 0]
@@ -295,10 +297,10 @@ TEST_CASE("a wrong scenario is answered with file, line, key and bound") {
   CHECK(complaint("[[incident]]\nfrom = '1s'").find("has no kind") != std::string::npos);
   CHECK(complaint("[[incident]]\nkind = 'slow'\nservers = [3, 10]").find("incident.servers") !=
         std::string::npos);
-  CHECK(complaint("figures = ['p99_ms@then']").find("no window 'then'") != std::string::npos);
+  CHECK(complaint("metrics = ['p99_ms@then']").find("no window 'then'") != std::string::npos);
   CHECK(complaint("[grid]\nrouters = 4").find("grid.routers is a list") != std::string::npos);
   CHECK(complaint("routers = = 4").starts_with("test.toml, line 1: "));
-  CHECK(complaint("[run]\nlasts = '5s'\nwarm_up = '5s'").find("run.warm_up must be less") !=
+  CHECK(complaint("[run]\nduration = '5s'\nwarm_up = '5s'").find("run.warm_up must be less") !=
         std::string::npos);
 }
 
@@ -333,7 +335,7 @@ TEST_CASE("every scenario in the tree can be read, and only names figures that t
   for (const auto& file : *files) {
     CAPTURE(file.string());
     auto cells = read_scenario(file);
-    REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().text));
+    REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
     scenario brief = cells->front();
     brief.routers = std::min(brief.routers, 10u);
     brief.arrivals.steps.clear();

@@ -9,7 +9,7 @@ TEST_CASE("risk answers after a drain") {
   in.has_failed = [] { return !Catch::getResultCapture().lastAssertionPassed(); };
   const auto risk = in.host<shop::risk_service>(2);
   in.drain(0);
-  CHECK(risk.assess(1).within(std::chrono::seconds(10)).wait());
+  CHECK(risk.assess(1).timeout(std::chrono::seconds(10)).wait());
 }
 
 TEST_CASE("risk answers in any order") {

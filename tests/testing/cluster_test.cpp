@@ -20,7 +20,7 @@ void in_both(const std::function<void(testing::cluster&)>& what) {
 }
 
 auto assess(testing::cluster& in, std::size_t from, std::size_t at, duration limit = 10s) {
-  return in[from].client<shop::Risk>().assess(1).on(in[at].self().node).within(limit).wait();
+  return in[from].client<shop::Risk>().assess(1).to_node(in[at].self().node).timeout(limit).wait();
 }
 
 membership::state state_seen(testing::cluster& in, std::size_t by, std::size_t of) {
@@ -37,7 +37,7 @@ TEST_CASE("a service answers while one replica is cut off and another is killed"
     CHECK(in.name(2) == "risk-3");
     in.partition({0}, {1, 2});
     in.kill(1);
-    CHECK(risk.assess(1).within(10s).wait());
+    CHECK(risk.assess(1).timeout(10s).wait());
     CHECK(!assess(in, 0, 2, 100ms));
     in.heal();
     in.restart(1);
@@ -79,13 +79,13 @@ TEST_CASE("a frozen node answers when it thaws, and never where it is killed") {
   in_both([&](testing::cluster& in) {
     const auto risk =
         in.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> { co_return void(++executed); });
-    REQUIRE(risk.assess(1).within(10s).wait());
+    REQUIRE(risk.assess(1).timeout(10s).wait());
     for (const bool thaws : {true, false}) {
       in.freeze(0);
       executed = 0;
       in.run(2, [&](std::size_t user) -> task<> {
         if (user == 0) {
-          const auto reply = co_await risk.assess(1).within(thaws ? 10s : 300ms);
+          const auto reply = co_await risk.assess(1).timeout(thaws ? 10s : 300ms);
           CHECK(static_cast<bool>(reply) == thaws);
           co_return;
         }
@@ -104,7 +104,7 @@ TEST_CASE("a stub is made before its service, and outlives all nodes that it kne
     in.host<shop::risk_service>();
     in.kill(0);
     in.host<shop::risk_service>();
-    CHECK(risk.assess(1).within(10s).wait());
+    CHECK(risk.assess(1).timeout(10s).wait());
   });
 }
 

@@ -9,7 +9,7 @@ TEST(risk, answers_after_a_kill) {
   in.has_failed = HasFailure;
   const auto risk = in.host<shop::risk_service>(2);
   in.kill(0);
-  EXPECT_TRUE(risk.assess(1).within(std::chrono::seconds(10)).wait());
+  EXPECT_TRUE(risk.assess(1).timeout(std::chrono::seconds(10)).wait());
 }
 
 TEST(risk, answers_in_any_order) {

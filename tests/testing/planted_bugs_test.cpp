@@ -9,16 +9,16 @@ using namespace troupe::test;
 
 namespace {
 
-testing::verdict find_and_replay(const testing::simulation::test& buggy,
-                                 const testing::simulation::test& sound, const std::string& what) {
+testing::simulation_result find_and_replay(const testing::simulation::test& buggy,
+                                           const testing::simulation::test& sound, const std::string& what) {
   auto found = testing::simulate(1000, buggy);
   INFO(found);
-  REQUIRE(found.run.problem.value_or("").ends_with(what));
+  REQUIRE(found.run.failure.value_or("").ends_with(what));
   const auto again = testing::replay(found.plan, buggy);
-  CHECK(again.run.problem == found.run.problem);
+  CHECK(again.run.failure == found.run.failure);
   CHECK(again.run.steps == found.run.steps);
   CHECK((again.run.trace == found.run.trace));
-  CHECK(testing::simulate(found.seeds, sound));
+  CHECK(testing::simulate(found.seeds_run, sound));
   return found;
 }
 
@@ -70,10 +70,10 @@ class insistent_cart final : public shop::cart_service {
 template <class Cart>
 void audit_charges(testing::simulation& in) {
   open_shop<Cart>(in);
-  in.disturb();
+  in.start_faults();
   go_shopping(in, 3, 20);
-  in.calm();
-  const auto book = in.client<shop::Payment>().report().within(10s).wait();
+  in.stop_faults();
+  const auto book = in.client<shop::Payment>().report().timeout(10s).wait();
   std::set<std::string> orders;
   for (const auto each : book.value().getCharges())
     in.check(orders.insert(each.getOrderId()).second, "no order is charged twice");
@@ -141,12 +141,13 @@ TEST_CASE("an update that is lost between two awaits is found") {
   (void)find_and_replay(take_stock<forgetful_inventory>, take_stock<shop::inventory_service>, "on the shelf");
 }
 
-TEST_CASE("an unsafe call that its caller repeats is found, with hardly more than the fault that it takes") {
+TEST_CASE(
+    "a non-idempotent call that its caller repeats is found, with hardly more than the fault that it takes") {
   const auto found =
       find_and_replay(audit_charges<insistent_cart>, audit_charges<shop::cart_service>, "charged twice");
   CHECK(!found.run.faults.empty());
   CHECK(found.run.faults.size() <
-        testing::replay(std::to_string(found.seeds), audit_charges<insistent_cart>).run.faults.size());
+        testing::replay(std::to_string(found.seeds_run), audit_charges<insistent_cart>).run.faults.size());
 }
 
 TEST_CASE("two services that wait for each other are found") {

@@ -15,9 +15,9 @@ namespace {
 
 void disturbed_shop(testing::simulation& in) {
   open_shop(in);
-  in.disturb();
+  in.start_faults();
   go_shopping(in, 2, 20);
-  in.calm();
+  in.stop_faults();
   in.wait(10s);
   in.check(go_shopping(in, 2, 2) == 4, "all is bought once the faults are over");
 }
@@ -26,10 +26,10 @@ void disturbed_shop(testing::simulation& in) {
 std::string problem_of(const scripted_risk::script& handler) {
   return testing::simulate(2,
                            [&](testing::simulation& in) {
-                             in.check(in.host<scripted_risk>(1, handler).assess(1).within(20min).wait(),
+                             in.check(in.host<scripted_risk>(1, handler).assess(1).timeout(20min).wait(),
                                       "it answers");
                            })
-      .run.problem.value_or("");
+      .run.failure.value_or("");
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ TEST_CASE("sleeps, and work on threads and on the pool, are simulated") {
           co_await ctx.sleep(10min);
           co_await on_thread([] {});
           co_await on_pool([] {});
-          if (ctx.age() < 10min) ctx.fail(code::internal, "too early");
+          if (ctx.chain_age() < 10min) ctx.fail(code::internal, "too early");
         }).empty());
 }
 
@@ -68,12 +68,12 @@ TEST_CASE("what no seed repeats is found") {
     in.wait(1s);
     std::thread([&] { risk.assess(1).then([](const auto&) {}); }).join();
   });
-  CHECK(threaded.run.problem.value_or("").starts_with("another thread"));
+  CHECK(threaded.run.failure.value_or("").starts_with("another thread"));
 }
 
 TEST_CASE("an invariant fails at the turn that breaks it, though the next one mends it") {
   const auto found = testing::simulate(1, [](testing::simulation& in) {
-    auto& is_open = in.keep<bool>();
+    auto& is_open = in.make_fixture<bool>();
     const auto risk = in.host<scripted_risk>(1, [&](context& ctx, std::uint64_t) -> task<> {
       is_open = true;
       co_await ctx.sleep(1ms);
@@ -84,21 +84,21 @@ TEST_CASE("an invariant fails at the turn that breaks it, though the next one me
     (void)risk.assess(1).wait();
     in.wait(5s);
   });
-  CHECK(found.run.problem.value_or("") == "it does not hold that the door is shut");
-  CHECK((found.run.took > 5s && found.run.took < 7s));
+  CHECK(found.run.failure.value_or("") == "it does not hold that the door is shut");
+  CHECK((found.run.elapsed > 5s && found.run.elapsed < 7s));
 }
 
 TEST_CASE("a test that would wait for ever fails") {
   const auto found = testing::replay("1", [](testing::simulation& in) {
     in.run(1, [](std::size_t) -> task<> { co_await std::suspend_always(); });
   });
-  CHECK(found.run.problem.value_or("").find("has not come within") != std::string::npos);
+  CHECK(found.run.failure.value_or("").find("has not come within") != std::string::npos);
 }
 
 TEST_CASE("no save of a virtual actor is lost, whatever befalls whole nodes") {
   CHECK(testing::simulate(5, [](testing::simulation& in) {
     const auto cells = in.host<cell>(4, testing::node_name);
-    in.disturb();
+    in.start_faults();
     in.run(4, [&](std::size_t user) -> task<> {
       std::uint64_t last = 0;
       std::set<std::uint64_t> unanswered;
@@ -114,7 +114,7 @@ TEST_CASE("no save of a virtual actor is lost, whatever befalls whole nodes") {
         last = value;
       }
     });
-    in.calm();
+    in.stop_faults();
     in.check(in.eventually([&] { return cells.get(0).wait(); }), "actors answer again");
   }));
 }
@@ -125,19 +125,19 @@ TEST_CASE("who reaches both sides of a partition loses no call by what they say 
         in.host<scripted_risk>(3, [](context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(3s); });
     in.partition({0}, {1, 2});
     for (std::size_t i = 0; i < 12; ++i)
-      in.check(risk.assess(1).on(in[i % 3].self().node).within(4s).wait(), "each answers at once");
+      in.check(risk.assess(1).to_node(in[i % 3].self().node).timeout(4s).wait(), "each answers at once");
   }));
 }
 
 TEST_CASE("shrinking does not trade a failure for another") {
   const auto found = testing::simulate(1, [](testing::simulation& in) {
     in.host<shop::risk_service>(2);
-    in.disturb({.kinds = {testing::fault::kill}});
+    in.start_faults({.kinds = {testing::fault::kill}});
     in.wait(20s);
     in.check(in.log().find("is killed") == std::string::npos, "all live");
     in.check(false, "another thing");
   });
-  CHECK(found.run.problem.value_or("").ends_with("all live"));
+  CHECK(found.run.failure.value_or("").ends_with("all live"));
   CHECK(found.run.faults.size() == 1);
 }
 
@@ -147,7 +147,7 @@ TEST_CASE("random faults leave the test's own cut, and a node's own options") {
     in.host<shop::risk_service>(2);
     in.options.log.level = "info";
     in.cut(0, 1);
-    in.disturb();
+    in.start_faults();
     in.wait(60s);
     in.check(in.log().find("hears risk-1") == std::string::npos, "it stays cut");
     in.check(in.log().find("info:") == std::string::npos, "they stay quiet");
@@ -162,12 +162,12 @@ TEST_CASE("what handlers and invariants must not do fails the run, and no more")
     in.invariant("it has a name", [&] { return !in[0].name().empty(); });
     in.drain(0);
   });
-  CHECK(found.run.origin == "the invariant that it has a name");
+  CHECK(found.run.failure_origin == "the invariant that it has a name");
 }
 
 TEST_CASE("a wrong clock, a slow node and a way that loses are felt by services") {
   CHECK(testing::simulate(1, [](testing::simulation& in) {
-    auto& wall = in.keep<std::uint64_t>();
+    auto& wall = in.make_fixture<std::uint64_t>();
     const auto risk = in.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> {
       wall = runtime::wall_micros();
       co_return;
@@ -175,16 +175,16 @@ TEST_CASE("a wrong clock, a slow node and a way that loses are felt by services"
     in.host<shop::catalog_service>();
     const auto time_of = [&](const auto& asked) {
       const auto began = in.now();
-      for (int i = 0; i < 20; ++i) (void)asked.assess(1).within(10s).wait();
+      for (int i = 0; i < 20; ++i) (void)asked.assess(1).timeout(10s).wait();
       return in.now() - began;
     };
     const auto neighbour = in[1].client<shop::Risk>();
     in.check(time_of(neighbour) < 200ms, "all is quick at first");
     const auto before = wall;
-    in.skew(0, 50s);
-    in.slow(0, 20ms);
+    in.skew_clock(0, 50s);
+    in.slow_down(0, 20ms);
     in.check(time_of(risk) >= 400ms && wall - before > to_micros(50s), "it is slow, and ahead");
-    in.slow(0, 0s);
+    in.slow_down(0, 0s);
     in.impair(1, 0, {.drop_percent = 30});
     in.check(time_of(neighbour) >= 400ms, "losses hold calls up");
   }));

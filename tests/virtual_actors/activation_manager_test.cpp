@@ -25,16 +25,16 @@ class watched_cell final : public cell {
   watched_cell(const actor_key& key, state<State> kept, diary* notes)
       : cell(key, kept, ""), key_(key.text), notes_(*notes) {}
 
-  task<> activated() override {
-    if (notes_.reminds_itself) remind("regular", {1min, 1min});
+  task<> on_activate() override {
+    if (notes_.reminds_itself) set_reminder("regular", {1min, 1min});
     co_return note("+" + key_);
   }
-  task<> deactivated() override {
+  task<> on_deactivate() override {
     note("-" + key_);
     if (notes_.saves_at_its_end) co_await write(value() + 100);
   }
-  task<> timer_fired(const std::string& name) override { co_return note(name); }
-  task<> reminded(const std::string& name) override { co_return note(name); }
+  task<> on_timer(const std::string& name) override { co_return note(name); }
+  task<> on_reminder(const std::string& name) override { co_return note(name); }
 
  private:
   void note(const std::string& what) {
@@ -91,7 +91,7 @@ struct manager_fixture : diary, world_fixture {
 // --- Turns and state -----------------------------------------------------------------------------------
 
 TEST_CASE("calls of one key come one after the other, and too many of them cost other keys nothing") {
-  manager_fixture it({.waiting_max = 50});
+  manager_fixture it({.max_queued_calls = 50});
   int refused = 0;
   for (int i = 0; i < 60; ++i)
     it.call(it.owner(), 1, increment, [&](const auto& how) { refused += how.index() == 1; });
@@ -235,7 +235,7 @@ TEST_CASE("a state that is too large is not saved, and a row that is damaged or 
 // --- Leaving -------------------------------------------------------------------------------------------
 
 TEST_CASE("an idle actor leaves with its timers, and comes back with its state") {
-  manager_fixture it({.idle = 10500ms});
+  manager_fixture it({.idle_timeout = 10500ms});
   it.run([](activation& actor) { return actor.set_timer("tick", {{1s, 1s}}), increment(actor); });
   for (int i = 0; i < 10; ++i) it.value(2), it.pass(3s);
   CHECK(it.times("tick") == 10);
@@ -246,7 +246,7 @@ TEST_CASE("an idle actor leaves with its timers, and comes back with its state")
 
 TEST_CASE("where there are too many, or they take too much, the idlest leave") {
   for (const sharding::options& bound :
-       {sharding::options{.live_max = 20}, sharding::options{.bytes_max = 10'000}}) {
+       {sharding::options{.max_activations = 20}, sharding::options{.max_memory_bytes = 10'000}}) {
     manager_fixture it(bound);
     for (std::uint32_t key = 2; key < 200; ++key) it.value(key), it.value(1);
     it.pass(100ms);
@@ -256,7 +256,7 @@ TEST_CASE("where there are too many, or they take too much, the idlest leave") {
 }
 
 TEST_CASE("among thousands, too, one that is called stays when there are too many") {
-  manager_fixture it({.live_max = 5000});
+  manager_fixture it({.max_activations = 5000});
   for (std::uint32_t key = 2; key < 12'000; ++key) {
     it.call(
         it.owner(key), key, [](auto&) { return nothing(); }, [](const auto&) {});
@@ -356,7 +356,7 @@ TEST_CASE("an owner drains though one of its actors is always waiting for anothe
 // --- Alarms --------------------------------------------------------------------------------------------
 
 TEST_CASE("a reminder fires on time, once, at whoever owns its key by then") {
-  manager_fixture it({.idle = 1s}, 2);
+  manager_fixture it({.idle_timeout = 1s}, 2);
   it.remind("due", {{1min}});
   it.remind("cancelled", {{1min}});
   it.remind("cancelled", {});
@@ -374,8 +374,8 @@ TEST_CASE("a reminder fires on time, once, at whoever owns its key by then") {
 TEST_CASE("reminders that were missed fire as each says") {
   manager_fixture it;
   it.remind("once", {{1min, 1min}});
-  it.remind("each", {{1min, 1min, missed::each}});
-  it.remind("skip", {{1min, 1min, missed::skip}});
+  it.remind("each", {{1min, 1min, missed_policy::catch_up}});
+  it.remind("skip", {{1min, 1min, missed_policy::skip}});
   it.restart(210s);
   CHECK(std::tuple(it.times("once"), it.times("each"), it.times("skip")) == std::tuple(1, 3, 0));
   it.pass(30s);
@@ -410,7 +410,7 @@ TEST_CASE("a handler that throws sets no reminder, and what one spawns is a late
 }
 
 TEST_CASE("a reminder that each activation sets is neither put off by that, nor lost with the first call") {
-  manager_fixture it({.idle = 5s});
+  manager_fixture it({.idle_timeout = 5s});
   it.reminds_itself = true;
   it.run([](auto&) -> task<> { throw std::runtime_error("no"); });
   it.pass(190s);

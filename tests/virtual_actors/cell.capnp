@@ -6,10 +6,10 @@ $Cxx.namespace("cells");
 interface Cell $Troupe.service("test.Cell") $Troupe.virtualActor $Troupe.timeout("20s") {
   # A register.
 
-  get @0 (key :Int64 $Troupe.affinityKey) -> (value :UInt64, node :Text) $Troupe.safety(readOnly);
+  get @0 (key :Int64 $Troupe.affinityKey) -> (value :UInt64, node :Text) $Troupe.idempotency(readOnly);
   swap @1 (key :Int64 $Troupe.affinityKey, value :UInt64) -> (before :UInt64);
-  set @2 (key :Int64 $Troupe.affinityKey, value :UInt64) -> () $Troupe.safety(idempotent);
-  setLater @3 (key :Int64 $Troupe.affinityKey, value :UInt64, millis :UInt32) -> () $Troupe.safety(idempotent);
+  set @2 (key :Int64 $Troupe.affinityKey, value :UInt64) -> () $Troupe.idempotency(idempotent);
+  setLater @3 (key :Int64 $Troupe.affinityKey, value :UInt64, millis :UInt32) -> () $Troupe.idempotency(idempotent);
 }
 
 struct CellState {

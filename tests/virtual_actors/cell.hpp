@@ -27,10 +27,11 @@ class cell : public cells::CellService {
     return write(params.getValue());
   }
   task<> setLater(context& ctx, SetLaterParams::Reader params, SetLaterResults::Builder) override {
-    ctx.remind(std::to_string(params.getValue()), {.after = std::chrono::milliseconds(params.getMillis())});
+    ctx.set_reminder(std::to_string(params.getValue()),
+                     {.delay = std::chrono::milliseconds(params.getMillis())});
     co_return;
   }
-  task<> reminded(const std::string& name) override { return write(std::stoull(name)); }
+  task<> on_reminder(const std::string& name) override { return write(std::stoull(name)); }
 
   std::uint64_t value() const { return state_->getValue(); }
   task<> write(std::uint64_t value) {

@@ -25,13 +25,13 @@ struct host_fixture {
     if (!nodes.empty()) options.join = {to_string(nodes.back().address())};
     auto& made = nodes.emplace_back(options);
     made.host_virtual<cell>(how, open_store(place), made.name());
-    made.ready();
+    made.mark_ready();
     return made;
   }
 
   scratch_folder here;
   std::string place = here.path() / "cells.db";
-  hosting how{.actors = {.move_within = 200ms}};
+  service_config how{.actors = {.rebalance_window = 200ms}};
   int started = 0;
   std::list<node> nodes;
 };
@@ -53,7 +53,8 @@ std::uint64_t value_of(const client<cells::Cell>& all, std::int64_t key) {
 }  // namespace
 
 TEST_CASE(
-    "while all nodes are replaced one by one, no call fails, and none of the unsafe is lost or doubled") {
+    "while all nodes are replaced one by one, no call fails, and none of the non-idempotent is lost or "
+    "doubled") {
   host_fixture it;
   SUBCASE("on the pool") {}
   SUBCASE("on the event loop, with leases") {
@@ -84,20 +85,20 @@ TEST_CASE(
   CHECK(wrong.get() == "");
 }
 
-TEST_CASE("where somebody else has saved, a safe call is repeated and an unsafe one is not") {
+TEST_CASE("where somebody else has saved, a safe call is repeated and a non-idempotent one is not") {
   host_fixture it;
   const auto all = it.add().client<cells::Cell>();
   const auto store = open_store(it.place);
   const auto interfere = [&] {
     auto row = *ask_actor<result<storage::row>>([&](auto told) { store->load({"test.Cell", "1"}, told); });
     ++row.version;
-    CHECK(ask_actor<result<storage::saved>>([&](auto told) { store->save(row, told); }));
+    CHECK(ask_actor<result<storage::save_result>>([&](auto told) { store->save(row, told); }));
   };
   REQUIRE(all.set(1, 10).wait());
   interfere();
   CHECK(all.set(1, 11).wait());
   interfere();
-  CHECK(all.swap(1, 12).wait().error().text.find("another owner has saved it") != std::string::npos);
+  CHECK(all.swap(1, 12).wait().error().message.find("another owner has saved it") != std::string::npos);
   CHECK(value_of(all, 1) == 11);
 }
 
@@ -128,12 +129,12 @@ TEST_CASE("a node tells where an actor is without activating it, and which are t
   const auto all = it.add().client<cells::Cell>();
   const auto admin = it.nodes.back().client<admin::Admin>();
   for (const int key : {3, -7, -7}) REQUIRE(all.set(key, 1).wait());
-  const auto used = admin.where("test.Cell", "-7").wait(), unused = admin.where("test.Cell", "8").wait();
+  const auto used = admin.locate("test.Cell", "-7").wait(), unused = admin.locate("test.Cell", "8").wait();
   CHECK(used.value().getActor().getOwner() == "n1");
   CHECK(used->getActor().getLive());
   CHECK(used->getActor().getVersion() == 2);
   CHECK(!unused.value().getActor().getLive());
-  CHECK(admin.where("test.Cell", "ann").wait().error().code == code::invalid_argument);
+  CHECK(admin.locate("test.Cell", "ann").wait().error().code == code::invalid_argument);
   CHECK(admin.inspect("test.Cell", "8").wait().error().code == code::not_found);
   const auto census = admin.actors("test.Cell", 5).wait();
   REQUIRE(census.value().getBusiest().size() == 2);

@@ -31,9 +31,9 @@ class random_schedule {
       : plan_(plan),
         world_(nodes,
                {.consistency = plan.promised,
-                .minority = plan.seed % 3 == 0 ? minority::serve : minority::refuse,
-                .move_within = 1s,
-                .idle = plan.seed % 5 == 0 ? 100ms : 1h},
+                .minority = plan.seed % 3 == 0 ? minority_policy::serve : minority_policy::reject,
+                .rebalance_window = 1s,
+                .idle_timeout = plan.seed % 5 == 0 ? 100ms : 1h},
                actor_class::of<cell>(std::string()), plan.seed) {
     if (plan.store) world_.store = plan.store;
     world_.service += std::to_string(plan.seed);

@@ -30,10 +30,10 @@ class world_fixture::far_store final : public storage::store {
   void load(storage::row known, storage::callback<storage::row> done) override {
     send(&store::load, known, done);
   }
-  void save(storage::row next, storage::callback<storage::saved> done) override {
+  void save(storage::row next, storage::callback<storage::save_result> done) override {
     send(&store::save, next, done);
   }
-  void scan(storage::range which, storage::callback<std::vector<storage::row>> done) override {
+  void scan(storage::scan_range which, storage::callback<std::vector<storage::row>> done) override {
     send(&store::scan, which, done);
   }
 
@@ -41,17 +41,18 @@ class world_fixture::far_store final : public storage::store {
   template <class Question, class Answer>
   void send(void (store::*verb)(Question, storage::callback<Answer>), const Question& what,
             const storage::callback<Answer>& done) {
-    const bool is_lost = in_.random.unit() < from_.store_loss;
-    const auto there = scaled(is_lost ? 2s : from_.store_delay, in_.random.unit());
-    const auto back = scaled(from_.store_delay, in_.random.unit());
+    const bool is_lost = in_.random.uniform() < from_.store_loss;
+    const auto there = scaled(is_lost ? 2s : from_.store_delay, in_.random.uniform());
+    const auto back = scaled(from_.store_delay, in_.random.uniform());
     if (is_lost) in_.after(20ms, [done] { done(error{code::unavailable, "the store is out of reach"}); });
     if (is_lost && in_.random.below(2) == 0) return;  // else it is done all the same, perhaps much later
-    const auto hangs =
-        std::is_same_v<Answer, storage::saved> ? std::max(from_.saves_hang_until, in_.now) - in_.now : 0s;
+    const auto hangs = std::is_same_v<Answer, storage::save_result>
+                           ? std::max(from_.saves_hang_until, in_.now) - in_.now
+                           : 0s;
     in_.after(there + hangs, [=, &in = in_] {
       const auto answer = ask_actor<result<Answer>>([&](auto told) { (*in.store.*verb)(what, told); });
-      if constexpr (std::is_same_v<Answer, storage::saved>)
-        if (in.committed && answer.value() == storage::saved::yes) in.committed(what);
+      if constexpr (std::is_same_v<Answer, storage::save_result>)
+        if (in.committed && answer.value() == storage::save_result::ok) in.committed(what);
       if (!is_lost) in.after(back, [done, answer] { done(answer); });
     });
   }
@@ -68,7 +69,7 @@ world_fixture::world_fixture(std::size_t count, sharding::options settings, acto
       settings_(settings),
       actors_(std::move(actors)) {
   for (std::size_t i = 0; i < count; ++i) machines[i].id = {i + 1};
-  if (settings_.bytes_max == 0) settings_.bytes_max = 1u << 30;
+  if (settings_.max_memory_bytes == 0) settings_.max_memory_bytes = 1u << 30;
 }
 
 world_fixture::~world_fixture() {

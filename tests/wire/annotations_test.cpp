@@ -64,25 +64,26 @@ TEST_CASE("what is read is what idl/troupe/annotations.capnp declares") {
   for (const auto& one : rpc::declared_traits()) CHECK(declared[std::string(one.name)] == one.annotation);
   CHECK(declared.size() == others.size() + rpc::declared_traits().size());
   CHECK(capnp::typeId<annotations::Stream<>>() == stream_id);
-  CHECK(static_cast<int>(annotations::Safety::READ_ONLY) == static_cast<int>(rpc::safety::read_only));
+  CHECK(static_cast<int>(annotations::Idempotency::READ_ONLY) ==
+        static_cast<int>(rpc::idempotency::read_only));
   CHECK(static_cast<int>(annotations::Criticality::CRITICAL) == static_cast<int>(rpc::criticality::critical));
 }
 
 TEST_CASE("a method's annotation goes before its interface's, which goes before the default") {
   said interface(3);
   interface.at(0, "timeout").setText("2m");
-  interface.at(1, "safety").setEnum(1);
+  interface.at(1, "idempotency").setEnum(1);
   interface.at(2, "criticality").setEnum(0);
   said method(2);
   method.at(0, "timeout").setText("250us");
   method.at(1, "hedge").setBool(true);
 
   const auto inherits = read_traits(interface.list(), said().list());
-  CHECK(inherits.traits == rpc::method_traits{.safety = rpc::safety::idempotent,
+  CHECK(inherits.traits == rpc::method_traits{.idempotency = rpc::idempotency::idempotent,
                                               .criticality = rpc::criticality::sheddable,
                                               .timeout = 2min});
   const auto differs = read_traits(interface.list(), method.list());
-  CHECK(differs.traits == rpc::method_traits{.safety = rpc::safety::idempotent,
+  CHECK(differs.traits == rpc::method_traits{.idempotency = rpc::idempotency::idempotent,
                                              .hedge = rpc::hedging::on,
                                              .criticality = rpc::criticality::sheddable,
                                              .timeout = 250us});
@@ -97,14 +98,15 @@ TEST_CASE("what is wrong is told by where it is said, and leaves what went befor
   said interface(1);
   interface.at(0, "timeout").setText("fast");
   said method(3);
-  method.at(0, "safety").setEnum(9);
+  method.at(0, "idempotency").setEnum(9);
   method.at(1, "criticality").setEnum(2);
   method.at(2, "criticality").setEnum(0);
   const auto read = read_traits(interface.list(), method.list());
   REQUIRE(read.problems_of_interface.size() == 1);
   CHECK(read.problems_of_interface[0].find("$Troupe.timeout: 'fast' is not a duration") == 0);
   REQUIRE(read.problems_of_method.size() == 2);
-  CHECK(read.problems_of_method[0] == "$Troupe.safety: this program knows no enumerant with the number 9");
+  CHECK(read.problems_of_method[0] ==
+        "$Troupe.idempotency: this program knows no enumerant with the number 9");
   CHECK(read.problems_of_method[1] == "$Troupe.criticality is said twice; say it once");
   CHECK(read.traits == rpc::method_traits{.criticality = rpc::criticality::critical});
 }
@@ -114,7 +116,7 @@ TEST_CASE("traits that contradict each other are a problem of the method") {
   method.at(0, "hedge").setBool(true);
   const auto read = read_traits(said().list(), method.list());
   REQUIRE(read.problems_of_method.size() == 1);
-  CHECK(read.problems_of_method[0].find("$Troupe.hedge would execute an unsafe method twice") == 0);
+  CHECK(read.problems_of_method[0].find("$Troupe.hedge would execute a non-idempotent method twice") == 0);
 }
 
 TEST_CASE("a value of a kind that no annotation of a method has is a problem, not an exception") {

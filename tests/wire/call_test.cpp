@@ -226,7 +226,7 @@ TEST_CASE("times of a load that are negative or too long for the wire are at its
 
 TEST_CASE("a failure replaces results, and arrives as it was written") {
   for (const auto how : {ending::refused, ending::bounced, ending::executed, ending::abandoned}) {
-    for (const auto advice : {rpc::advice::may_retry, rpc::advice::do_not_retry}) {
+    for (const auto advice : {rpc::retry_advice::may_retry, rpc::retry_advice::do_not_retry}) {
       reply_envelope envelope;
       envelope.answers({9});
       envelope.results().initAs<idl::Hello>().setName("results");
@@ -249,7 +249,7 @@ TEST_CASE("a stranger's failure is never OK, and what was executed has not bounc
       auto failure = frame.initReply().initFailure();
       failure.setCode(number);
       failure.setExecuted(true);
-      failure.setBounced(true);
+      failure.setRedirected(true);
     });
     const auto said = read_reply(*message);
     REQUIRE(said);
@@ -288,7 +288,7 @@ TEST_CASE("whatever is altered in a frame, reading it gives a value or an error"
   request.stamp(ordinary(), traced);
   reply_envelope refused;
   refused.set_load({.in_flight = 3});
-  refused.fail({code::unavailable, ending::refused, rpc::advice::may_retry, "not now"});
+  refused.fail({code::unavailable, ending::refused, rpc::retry_advice::may_retry, "not now"});
   control_frame_builder introduced(hello{.cluster = "shop", .from = {{1}, {2}}, .name = "cart-1"});
   random_source random(11);
   int unreadable = 0;
@@ -337,7 +337,7 @@ TEST_CASE("an ordinary reply is written without an allocation") {
 TEST_CASE("heads are read without an allocation, and their texts are in the frame") {
   reply_envelope refused;
   refused.fail(
-      {code::unavailable, ending::refused, rpc::advice::may_retry, "fuller than its caller thought"});
+      {code::unavailable, ending::refused, rpc::retry_advice::may_retry, "fuller than its caller thought"});
   const auto request = request_with(ordinary());
   const auto answer = arrived(refused.message());
   const auto before = allocations;

@@ -58,15 +58,15 @@ seen read(const frame& what) {
 /// The other end of a link.
 struct other_end {
   explicit other_end(const wire::frame_limits& limits = {}) : splitter(limits) {
-    splitter.introduced(wire::feature_set::all());
+    splitter.complete_handshake(wire::feature_set::all());
   }
   result<void> take(std::span<const std::byte> bytes, std::size_t at_most = ~std::size_t{0}) {
     while (!bytes.empty()) {
-      const auto space = splitter.space();
+      const auto space = splitter.read_buffer();
       const auto size = std::min({space.size(), bytes.size(), at_most});
       std::memcpy(space.data(), bytes.data(), size);
       bytes = bytes.subspan(size);
-      if (auto done = splitter.filled(size, arrived); !done) return done;
+      if (auto done = splitter.commit(size, arrived); !done) return done;
     }
     return {};
   }
@@ -122,7 +122,7 @@ TEST_CASE("a sender's partial messages together stay smaller than its largest me
     std::vector<std::byte> link;
     for (int chunks = 0; chunks < 2 && !out.empty(); ++chunks) append_next(out, link);
     REQUIRE(end.take(link, link.size()));
-    REQUIRE(end.splitter.unfinished() < 1'001'000);
+    REQUIRE(end.splitter.partial_bytes() < 1'001'000);
   }
   CHECK(end.arrived.size() == 40);
 }
@@ -145,14 +145,14 @@ TEST_CASE("a discarded message is not counted or delivered, and the messages aro
     other_end end;
     const auto start = std::span(link).first(100'001);  // ends in the middle of a chunk
     REQUIRE(end.take(start, at_most));
-    CHECK(end.splitter.unfinished() > 90'000);
+    CHECK(end.splitter.partial_bytes() > 90'000);
     end.splitter.filter_partial_messages([](auto, std::size_t bytes) { return bytes < 1'000'000; });
-    CHECK(end.splitter.unfinished() == 0);
+    CHECK(end.splitter.partial_bytes() == 0);
     REQUIRE(end.take(std::span(link).subspan(start.size()), at_most));
     REQUIRE(end.arrived.size() == 2);
     CHECK(read(end.arrived[0]).bytes == 300'000);
     CHECK(read(end.arrived[1]).bytes == 10);
-    CHECK(end.splitter.unfinished() == 0);
+    CHECK(end.splitter.partial_bytes() == 0);
   }
 }
 
@@ -289,7 +289,7 @@ TEST_CASE("chunks that make no sense end the link") {
     other_end end;
     const auto refused = end.take(each.bytes);
     REQUIRE_FALSE(refused);
-    CHECK(refused.error().text.find(each.why) != std::string::npos);
+    CHECK(refused.error().message.find(each.why) != std::string::npos);
   }
   other_end crowded;
   for (std::uint32_t i = 0; i < wire::chunked_messages_max; ++i) REQUIRE(crowded.take(chunk(2, i, 10, 8)));
@@ -302,8 +302,8 @@ TEST_CASE("chunks that make no sense end the link") {
   wire::frame_splitter plain(wire::frame_limits{});
   std::vector<frame> none;
   const auto bytes = chunk(2, 1, 10, 8);
-  std::memcpy(plain.space().data(), bytes.data(), bytes.size());
-  CHECK_FALSE(plain.filled(bytes.size(), none));
+  std::memcpy(plain.read_buffer().data(), bytes.data(), bytes.size());
+  CHECK_FALSE(plain.commit(bytes.size(), none));
 }
 
 TEST_CASE("2,000 random mixtures of long and short messages arrive whole") {

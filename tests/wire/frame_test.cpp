@@ -62,18 +62,18 @@ bool holds(const frame& what, std::uint32_t words, std::uint32_t mark) {
 result<void> feed(frame_splitter& into, std::span<const std::byte> bytes, std::vector<frame>& out,
                   std::size_t at_most = ~std::size_t{0}) {
   while (!bytes.empty()) {
-    const auto space = into.space();
+    const auto space = into.read_buffer();
     REQUIRE(space.size() >= 4096);
     const auto size = std::min({space.size(), bytes.size(), at_most});
     std::memcpy(space.data(), bytes.data(), size);
     bytes = bytes.subspan(size);
-    if (auto done = into.filled(size, out); !done) return done;
+    if (auto done = into.commit(size, out); !done) return done;
   }
   return {};
 }
 
-frame_splitter splitter(std::uint32_t words_max = 8u << 20) {
-  return frame_splitter(wire::frame_limits{.words_max = words_max});
+frame_splitter splitter(std::uint32_t max_words = 8u << 20) {
+  return frame_splitter(wire::frame_limits{.max_message_size = max_words * sizeof(capnp::word)});
 }
 
 }  // namespace
@@ -122,7 +122,7 @@ TEST_CASE("bytes that are no header end the link, after the frames before them")
   const auto outcome = feed(split, stream, out);
   REQUIRE_FALSE(outcome);
   CHECK(outcome.error().code == code::invalid_argument);
-  CHECK(outcome.error().text.find("protocol") != std::string::npos);
+  CHECK(outcome.error().message.find("protocol") != std::string::npos);
   REQUIRE(out.size() == 1);
   CHECK(holds(out[0], 2, 5));
 }
@@ -135,7 +135,8 @@ TEST_CASE("lengths of zero, over the limit, and of 2^31 words are refused on the
     const auto outcome = feed(split, header(words), out);
     REQUIRE_FALSE(outcome);
     CHECK(outcome.error().code == (words == 0 ? code::invalid_argument : code::resource_exhausted));
-    CHECK(outcome.error().text.find(words == 0 ? "empty" : "over the limit of 1 KiB") != std::string::npos);
+    CHECK(outcome.error().message.find(words == 0 ? "empty" : "over the limit of 1 KiB") !=
+          std::string::npos);
     CHECK(out.empty());
   }
   auto split = splitter(128);
@@ -151,7 +152,7 @@ TEST_CASE("a long frame is never moved, and is read in short pieces") {
   auto split = splitter();
   std::vector<frame> out;
   REQUIRE(feed(split, std::span(bytes).first(8), out));
-  const auto space = split.space();
+  const auto space = split.read_buffer();
   CHECK(space.size() < 2 * slab);
   REQUIRE(feed(split, std::span(bytes).subspan(8), out, 1000));
   REQUIRE(out.size() == 1);
@@ -174,7 +175,7 @@ TEST_CASE("a long frame arrives whole, however it is cut into reads") {
     CHECK(holds(out[2], 4, 3));
     out.clear();
     // What one long frame took is not kept for the link's life.
-    CHECK(split.space().size() <= slab);
+    CHECK(split.read_buffer().size() <= slab);
   }
 }
 
@@ -183,12 +184,12 @@ TEST_CASE("a slab is used again only when nobody holds a frame of it") {
   auto split = splitter(words);
   std::vector<frame> out;
   REQUIRE(feed(split, frame_of(words, 1), out));
-  const auto* const first = split.space().data();
+  const auto* const first = split.read_buffer().data();
   // The frame is alive: the space begins after it.
   CHECK(reinterpret_cast<const std::byte*>(out[0].words.data() + words) == first);
   out.clear();
 #ifndef __SANITIZE_THREAD__  // for which none is
-  CHECK(split.space().data() == first - std::size_t{8} * (words + 1));
+  CHECK(split.read_buffer().data() == first - std::size_t{8} * (words + 1));
 #endif
   // Held frames keep their bytes while slab after slab is filled behind them.
   std::vector<frame> held;
@@ -250,10 +251,10 @@ TEST_CASE("keeping a small frame does not keep a read buffer") {
   auto split = splitter(1 << 20);
   std::vector<frame> out;
   REQUIRE(feed(split, frame_of(20, 1), out, slab));
-  const auto* const buffer = split.space().data();
+  const auto* const buffer = split.read_buffer().data();
   for (std::uint32_t i = 2; i <= 50; ++i) {
     REQUIRE(feed(split, frame_of(1000, i), out, slab));
-    CHECK(split.space().data() == buffer);
+    CHECK(split.read_buffer().data() == buffer);
   }
   CHECK(holds(out[0], 20, 1));
   CHECK(holds(out[1], 1000, 2));
@@ -265,7 +266,7 @@ TEST_CASE("a link does not keep the buffer of a long frame") {
   std::vector<frame> out;
   REQUIRE(feed(split, frame_of(100'000, 1), out, slab));
   REQUIRE(out.size() == 1);
-  CHECK(out[0].hold.use_count() == 1);
+  CHECK(out[0].storage.use_count() == 1);
 }
 
 TEST_CASE("when many large messages are announced, the memory of each returns to the kernel") {
@@ -339,9 +340,10 @@ TEST_CASE("a limit of reading is told by its option's name, and of an assertion 
       while (true) (void)reader.getRoot<wire::idl::Frame>().getRequest().getService().size();
     });
   };
-  CHECK(read({.traversalLimitInWords = 1 << 10}).error().text.find("more than its size") !=
+  CHECK(read({.traversalLimitInWords = 1 << 10}).error().message.find("more than its size") !=
         std::string::npos);
-  CHECK(read({.nestingLimit = 1}).error().text.find("links.frames.nesting_max") != std::string::npos);
+  CHECK(read({.nestingLimit = 1}).error().message.find("connections.frames.max_nesting_depth") !=
+        std::string::npos);
   const auto asserted = wire::catching_kj("it", [] { KJ_REQUIRE(1 > 2, "the order is wrong"); });
-  CHECK(asserted.error().text.find("it: the order is wrong") == 0);
+  CHECK(asserted.error().message.find("it: the order is wrong") == 0);
 }

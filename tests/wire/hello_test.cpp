@@ -20,13 +20,13 @@ const identity somebody{{0x1234567890abcdefull}, {1'700'000'000'000'000}};
 hello sound() { return {.cluster = "shop", .from = somebody, .name = "cart-1"}; }
 
 bool says(const error& problem, const std::string& what) {
-  return problem.text.find(what) != std::string::npos;
+  return problem.message.find(what) != std::string::npos;
 }
 
 }  // namespace
 
 TEST_CASE("a hello arrives as it was said") {
-  for (const auto spoken : {feature_set::all(), feature_set{feature::bouncing}, feature_set{}}) {
+  for (const auto spoken : {feature_set::all(), feature_set{feature::redirects}, feature_set{}}) {
     auto said = sound();
     said.features = spoken;
     const auto heard = read_hello(*arrived_as(said));
@@ -59,12 +59,12 @@ TEST_CASE("a refusal is the error that it tells") {
 TEST_CASE("a refusal with a code that is none, or that is no refusal, and a long text, is still one") {
   for (const std::uint16_t number : {std::uint16_t{0}, std::uint16_t{17}, std::uint16_t{65535}}) {
     const auto heard = read_welcome(*forged([&](auto frame) {
-      frame.initRefusal().setCode(number);
-      frame.getRefusal().setText(std::string(100'000, 'x'));
+      frame.initRejection().setCode(number);
+      frame.getRejection().setMessage(std::string(100'000, 'x'));
     }));
     REQUIRE_FALSE(heard);
     CHECK(heard.error().code == code::unknown);
-    CHECK(heard.error().text.size() == 1024);
+    CHECK(heard.error().message.size() == 1024);
   }
 }
 
@@ -75,14 +75,14 @@ TEST_CASE("who says nothing of features speaks those that there were before anyb
     frame.getHello().setName("old");
   }));
   REQUIRE(caller);
-  CHECK(caller->features == feature_set::unsaid());
+  CHECK(caller->features == feature_set::baseline());
   const auto answer = read_welcome(*forged([](auto frame) {
     frame.initWelcome().setVersion(protocol_version);
     frame.getWelcome().getFrom().setNode(1);
     frame.getWelcome().setName("old");
   }));
   REQUIRE(answer);
-  CHECK(answer->features == feature_set::unsaid());
+  CHECK(answer->features == feature_set::baseline());
 }
 
 TEST_CASE("features that this release does not know, and the same ones again, are ignored") {
@@ -95,11 +95,11 @@ TEST_CASE("features that this release does not know, and the same ones again, ar
     list.set(0, static_cast<idl::Feature>(feature_count));
     list.set(1, static_cast<idl::Feature>(64));
     list.set(2, static_cast<idl::Feature>(65535));
-    list.set(3, idl::Feature::BOUNCING);
-    list.set(4, idl::Feature::BOUNCING);
+    list.set(3, idl::Feature::REDIRECTS);
+    list.set(4, idl::Feature::REDIRECTS);
   }));
   REQUIRE(heard);
-  CHECK(heard->features == feature_set{feature::bouncing});
+  CHECK(heard->features == feature_set{feature::redirects});
 }
 
 TEST_CASE("of another version nothing but that is read") {
@@ -151,8 +151,8 @@ TEST_CASE("both sides agree on the same features") {
   auto caller = sound();
   auto own = sound();
   own.name = "cart-2";
-  caller.features = {feature::load_queries, feature::presence};
-  own.features = {feature::load_queries, feature::bouncing};
+  caller.features = {feature::load_queries, feature::sync_pings};
+  own.features = {feature::load_queries, feature::redirects};
   const auto here = agree(caller, own);
   const auto there = agree(welcome_of(own), caller);
   REQUIRE(here);
@@ -169,7 +169,7 @@ TEST_CASE("another version is refused with both, and with who is to follow") {
   const auto newer = agree(caller, own);
   REQUIRE_FALSE(newer);
   CHECK(newer.error().code == code::failed_precondition);
-  CHECK(newer.error().text ==
+  CHECK(newer.error().message ==
         "node cart-2 speaks protocol version 2, the calling node version 3: bring node cart-2 to the release "
         "of the calling node");
   caller.version = 1;
@@ -179,7 +179,7 @@ TEST_CASE("another version is refused with both, and with who is to follow") {
   const auto answer = agree(welcome_of(own), sound());
   REQUIRE_FALSE(answer);
   CHECK(answer.error().code == code::failed_precondition);
-  CHECK(answer.error().text ==
+  CHECK(answer.error().message ==
         "the node that answers speaks protocol version 3, node cart-1 version 2: bring node cart-1 to the "
         "release of the node that answers");
 }

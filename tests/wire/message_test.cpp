@@ -41,7 +41,7 @@ TEST_CASE("what is no message is an error, not an exception") {
     const auto outcome = open(altered(frame, 0, word), frame_limits{});  // the segment table
     REQUIRE_FALSE(outcome);
     CHECK(outcome.error().code == code::invalid_argument);
-    CHECK(outcome.error().text.find("a frame that is no message: ") == 0);
+    CHECK(outcome.error().message.find("a frame that is no message: ") == 0);
   }
   CHECK_FALSE(open(altered(frame, 1, ~std::uint64_t{0}), frame_limits{}));  // the root
   const capnp::word none[1] = {};

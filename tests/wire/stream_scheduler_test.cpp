@@ -32,13 +32,13 @@ std::vector<std::byte> numbered(std::uint64_t stream, std::uint64_t number, std:
 /// The numbers of the items that arrive, by their streams.
 std::map<std::uint64_t, std::vector<std::uint64_t>> read(const std::vector<std::byte>& bytes) {
   wire::frame_splitter splitter({});
-  splitter.introduced(wire::feature_set::all());
+  splitter.complete_handshake(wire::feature_set::all());
   std::vector<wire::frame> frames;
   for (std::size_t at = 0; at < bytes.size();) {
-    const auto space = splitter.space();
+    const auto space = splitter.read_buffer();
     const auto size = std::min(space.size(), bytes.size() - at);
     std::memcpy(space.data(), bytes.data() + at, size);
-    REQUIRE(splitter.filled(size, frames));
+    REQUIRE(splitter.commit(size, frames));
     at += size;
   }
   std::map<std::uint64_t, std::vector<std::uint64_t>> seen;

@@ -82,7 +82,7 @@ TEST_CASE("aliased pointers are a defect, and the message cannot be copied") {
   const auto copied =
       wire::catching_kj("an item", [&] { copy.getRoot<capnp::AnyPointer>().set(item->content); });
   REQUIRE_FALSE(copied);
-  CHECK(copied.error().text.find("aliased pointers") != std::string::npos);
+  CHECK(copied.error().message.find("aliased pointers") != std::string::npos);
 }
 
 TEST_CASE("a reply with aliased results is the failure of its own call") {
@@ -112,22 +112,22 @@ TEST_CASE("zero-sized list elements are limited by the size of the message") {
 }
 
 TEST_CASE("aliasing is found at every depth that a reader can reach") {
-  constexpr int nesting_max = 8;
-  for (int depth = 0; depth < 2 * nesting_max; ++depth) {
+  constexpr int max_nesting_depth = 8;
+  for (int depth = 0; depth < 2 * max_nesting_depth; ++depth) {
     capnp::MallocMessageBuilder builder(8192);
     auto pointer = builder.getRoot<capnp::AnyPointer>();
     for (int i = 0; i < depth; ++i) pointer = pointer.initAsAnyStruct(0, 1).getPointerSection()[0];
     wire::test::fill_aliased(pointer);
     const auto frame = wire::copy_to_frame(builder);
     capnp::FlatArrayMessageReader reader(kj::arrayPtr(frame.words.data(), frame.words.size()),
-                                         {.nestingLimit = nesting_max});
+                                         {.nestingLimit = max_nesting_depth});
     const auto reached = wire::catching_kj("texts", [&] {
       auto read = reader.getRoot<capnp::AnyPointer>();
       for (int i = 0; i < depth; ++i) read = read.getAs<capnp::AnyStruct>().getPointerSection()[0];
       (void)read.getAs<text_list>()[1];
     });
     CAPTURE(depth);
-    CHECK((wire::validate(frame.words, nesting_max) == message_defect::aliased) ==
+    CHECK((wire::validate(frame.words, max_nesting_depth) == message_defect::aliased) ==
           static_cast<bool>(reached));
   }
 }
@@ -137,7 +137,7 @@ TEST_CASE("a message with too many segments is rejected before they are indexed"
   auto frame = wire::frame{nullptr, {reinterpret_cast<const capnp::word*>(table.data()), table.size()}};
   const auto opened = wire::open(wire::test::altered(frame, 0, wire::segments_max), {});
   REQUIRE_FALSE(opened);
-  CHECK(opened.error().text.find("too many segments") != std::string::npos);
+  CHECK(opened.error().message.find("too many segments") != std::string::npos);
 }
 
 TEST_CASE("Cap'n Proto's own traversal limit agrees with validation about mutated messages") {
@@ -165,7 +165,7 @@ TEST_CASE("Cap'n Proto's own traversal limit agrees with validation about mutate
       traverse(reader.getRoot<capnp::AnyPointer>());
       CHECK(reader.getRoot<capnp::AnyPointer>().targetSize().wordCount <= size);
     });
-    if (!read) CHECK(read.error().text.find("expands") == std::string::npos);
+    if (!read) CHECK(read.error().message.find("expands") == std::string::npos);
   }
   CHECK(valid > 1000);
   CHECK(aliased > 10);

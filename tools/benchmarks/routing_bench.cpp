@@ -26,14 +26,14 @@ class crowd {
  public:
   crowd(std::uint32_t count, policy_kind kind) : policy_(balancing::make_policy(kind)) {
     for (std::uint32_t i = 0; i < count; ++i) {
-      balancing::replica_facts facts;
+      balancing::replica_info facts;
       facts.node = {i + 1};
       replicas_.set(replicas_.add(facts), balancing::health_flag::unreachable, false);
     }
     for (std::uint32_t i = 0; i < 5 * count; ++i) {
-      balancing::request what;
+      balancing::pick_args what;
       const balancing::replica_index next[] = {i % count};
-      what.among = next;
+      what.subset = next;
       const balancing::picked_replica picked = *replicas_.pick(*policy_, what, random_, now_);
       replicas_.began(picked, now_);
       now_ += service_time;
@@ -45,7 +45,7 @@ class crowd {
   enum class keys : bool { none, different };
   balancing::picked_replica pick(keys with, std::uint32_t group = 0) {
     now_ += between_calls;
-    balancing::request what;
+    balancing::pick_args what;
     what.group = group;
     if (with == keys::different) what.key = ++key_;
     return *replicas_.pick(*policy_, what, random_, now_);
@@ -61,7 +61,7 @@ class crowd {
     how.started = started;
     how.depth = picked.depth;
     how.load = &load;
-    replicas_.ended(picked.replica, picked.life, how, now_);
+    replicas_.ended(picked.replica, picked.generation, how, now_);
   }
   time_point now() const { return now_; }
 
@@ -162,16 +162,16 @@ void call(benchmark::State& state) {
   const auto round = [&] {
     now += between_calls;
     if (in_flight[next])
-      core.answered(in_flight[next], {retry::attempt_outcome::answered, code::ok, {}, &load}, now, out);
+      core.answered(in_flight[next], {retry::attempt_outcome::responded, code::ok, {}, &load}, now, out);
     out.clear();
     core.begin({.service = service,
-                .traits = {.safety = rpc::safety::idempotent},
+                .traits = {.idempotency = rpc::idempotency::idempotent},
                 .deadline = now + 1s,
                 .affinity = {},
-                .only = {}},
+                .pinned_node = {}},
                now, out);
     for (const auto& each : out)
-      if (const auto* sent = std::get_if<router::transmit>(&each)) in_flight[next] = sent->attempt;
+      if (const auto* sent = std::get_if<router::send_attempt>(&each)) in_flight[next] = sent->attempt;
     next = (next + 1) % in_flight.size();
     if (core.next_deadline() <= now) core.tick(now, out);
     out.clear();

@@ -48,7 +48,7 @@ std::string trait_assignments(const rpc::method_traits& traits) {
   for (const auto& trait : rpc::declared_traits()) {
     const auto value = trait.expression(traits);
     if (value != trait.expression({}))
-      text += "       traits." + std::string(trait.name) + " = " + value + ";\n";
+      text += "       traits." + std::string(trait.member) + " = " + value + ";\n";
   }
   return text;
 }
@@ -85,8 +85,9 @@ void add_streams(const method& one, std::vector<substitution>& to) {
                         (source.empty() ? "" : source + "(ctx)") + (sink.empty() ? "" : sink + "(ctx)")}});
   if (!one.sent.empty()) {
     const auto kinds = "<" + one.results + (one.item.empty() ? "" : ", " + one.item) + ", " + one.sent + ">";
-    const std::string response = one.item.empty() ? "::troupe::upload" : "::troupe::exchange";
-    to.insert(to.end(), {{"call", response + "_call" + kinds},
+    const std::string response = one.item.empty() ? "::troupe::upload" : "::troupe::bidi_stream";
+    const std::string call_type = one.item.empty() ? "::troupe::upload_call" : "::troupe::bidi_call";
+    to.insert(to.end(), {{"call", call_type + kinds},
                          {"start", "start_sending<" + types + ", " + response + kinds + ">"}});
   } else if (!one.item.empty()) {
     to.insert(to.end(), {{"call", "::troupe::stream_call<" + one.results + ", " + one.item + ">"},
@@ -119,7 +120,7 @@ std::string emit_left_out(const service_interface& one) {
   if (one.methods.empty()) return "";
   std::string text = R"(
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return std::array{
 )";
   for (std::size_t i = 0; i < one.methods.size(); ++i)
@@ -142,8 +143,8 @@ class $class$ : public ::troupe::$kind$ {
   text += "\n";
   for (std::size_t i = 0; i < one.methods.size(); ++i) {
     const auto& method = one.methods[i];
-    text += filled("  /// $name$ @$ordinal$, ", names_of(one, i)) +
-            std::string(to_string(method.traits.safety)) + ", within " +
+    text += filled("  /// $name$ @$ordinal$, idempotency ", names_of(one, i)) +
+            std::string(to_string(method.traits.idempotency)) + ", within " +
             format_duration(method.traits.timeout) + "\n";
     text +=
         filled(R"(  virtual ::troupe::task<> $method$(::troupe::context& ctx, $title$Params::Reader params,

@@ -152,7 +152,7 @@ class schema_reader {
     const auto said = wire::text_annotation(node.getAnnotations(), wire::policy_annotation.id);
     if (said)
       if (const auto kind = balancing::parse_policy_kind(*said); !kind)
-        report(self.file, self.path, "$Troupe.policy: " + kind.error().text);
+        report(self.file, self.path, "$Troupe.policy: " + kind.error().message);
     return std::string(wire::declared_policy(node.getAnnotations()));
   }
 
@@ -270,7 +270,8 @@ class schema_reader {
     for (const auto& problem : declared.problems_of_method) report(self.file, self.path, problem);
     one.traits = declared.traits;
     if (one.item.empty() && has(proto.getAnnotations(), rpc::idle_annotation))
-      report(self.file, self.path, "$Troupe.idle: the method gives no stream, whose items it could be about");
+      report(self.file, self.path,
+             "$Troupe.streamIdleTimeout: the method gives no stream, whose items it could be about");
     one.allow = read_allow(made.id, owner, proto, self);
     made.methods.push_back(std::move(one));
   }
@@ -287,7 +288,7 @@ class schema_reader {
       const auto annotation = wire::text_annotation(annotations, wire::allow_annotation.id);
       if (!annotation) return false;
       if (const auto valid = authorization_policy::check_annotation(*annotation); !valid)
-        report(where.file, where.path, "$Troupe.allow: " + valid.error().text);
+        report(where.file, where.path, "$Troupe.allow: " + valid.error().message);
       joined.append(joined.empty() ? "" : authorization_policy::annotation_separator).append(*annotation);
       return true;
     };

@@ -25,7 +25,7 @@ OUTSIDE |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus", "n
 EXTENSIONS = "hpp|cpp|def|capnp|md|sh|bash|toml|cmake|txt|py|in"
 PATH = re.compile(rf"(?<![\w/.<>${{@*-])(?:\./)?((?:[\w.*-]+/)*[\w*-]+\.(?:{EXTENSIONS})|"
                   r"(?:framework|tools|tests|examples|idl)/[\w.*/-]*[\w*])(?![\w/>(-])")
-PLACEHOLDER = re.compile(r"(^|/)(?!README|LICENSE)[A-Z]+[./]")  # verbs/NAME.cpp
+PLACEHOLDER = re.compile(r"(^|/)(?!README|LICENSE)[A-Z]+[./]")  # commands/NAME.cpp
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 SPAN = re.compile(r"(`+)([^`]+?)\1")
 QUALIFIED = re.compile(r"(?<![\w:.])([A-Za-z_]\w*(?:::~?[A-Za-z_]\w*)+)")

@@ -98,7 +98,7 @@ def arguments(description, files=True):
     if files:
         parser.add_argument("--changed", nargs="?", const="HEAD", metavar="REF",
                             help="only what differs from a git reference (HEAD)")
-        parser.add_argument("--share", type=share, default=None, metavar="K/N",
+        parser.add_argument("--shard", dest="share", type=share, default=None, metavar="K/N",
                             help="with --changed: besides, the Kth of N parts of all files, counted from 0")
         parser.add_argument("files", nargs="*", metavar="FILE", help="only these")
     return parser

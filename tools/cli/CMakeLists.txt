@@ -7,11 +7,11 @@ set(commands
   "Run a cluster on this machine" up ps logs restart scale down
   "Call" call describe gateway wait
   "Look into a cluster" members rtt services stats top graph explain calls trace tap
-  "Virtual actors" actors where inspect store
+  "Virtual actors" actors locate inspect store
   "Steer" join leave drain policy
   "Put to the test" kill pause resume fault chaos sim
   "Load and replay" bench record replay
-  "Secure" keys certs can
+  "Secure" keyring certs can-i
   "Look up" options docs man completion)
 
 # From that list: add_commands, which main calls.
@@ -23,9 +23,10 @@ foreach(command IN LISTS commands)
     set(heading "${command}")
     continue()
   endif()
-  string(APPEND declarations "void add_${command}_command(command_line& to);\n")
-  string(APPEND calls "  add_${command}_command(to);\n  to.app.get_subcommand(\"${command}\")->group(\"${heading}\");\n")
-  list(APPEND command_sources commands/${command}.cpp)
+  string(REPLACE "-" "_" identifier "${command}")
+  string(APPEND declarations "void add_${identifier}_command(command_line& to);\n")
+  string(APPEND calls "  add_${identifier}_command(to);\n  to.app.get_subcommand(\"${command}\")->group(\"${heading}\");\n")
+  list(APPEND command_sources commands/${identifier}.cpp)
 endforeach()
 file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp" @ONLY CONTENT [[// Generated from the list of commands in tools/cli/CMakeLists.txt. Do not edit.
 #include "cli/command.hpp"

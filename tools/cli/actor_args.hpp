@@ -1,4 +1,4 @@
-// The subcommands that are about one virtual actor: troupe VERB SERVICE KEY.
+// The subcommands that are about one virtual actor: troupe COMMAND SERVICE KEY.
 #pragma once
 
 #include <memory>

@@ -32,13 +32,14 @@ void print_terms(admin::Attempt::Reader of, std::size_t number) {
 void print_call(admin::RecentCall::Reader call, const std::string& from) {
   std::printf("%s: %s.%s by %s, %s\n", call.getName().cStr(), call.getService().cStr(),
               call.getMethod().cStr(), from.c_str(), call.getCode().cStr());
-  std::printf("%s, %s of %s, %s ago; %s, policy %s; kept as: %s\n",
-              many_attempts(call.getAttempts().size()).c_str(), duration_text(call.getTookMicros()).c_str(),
-              duration_text(call.getAllowedMicros()).c_str(), duration_text(call.getAgoMicros()).c_str(),
-              call.getSafety().cStr(), call.getPolicy().cStr(), call.getKeptFor().cStr());
-  if (call.getGoesOn().size() > 0)
-    print_line("It goes on with the stream of " + text_of(call.getGoesOn()) + ".");
-  if (call.getText().size() > 0) print_line(call.getText().cStr());
+  std::printf("%s, %s of %s, %s ago; idempotency %s, policy %s; kept as: %s\n",
+              many_attempts(call.getAttempts().size()).c_str(),
+              duration_text(call.getElapsedMicros()).c_str(), duration_text(call.getTimeoutMicros()).c_str(),
+              duration_text(call.getAgoMicros()).c_str(), call.getIdempotency().cStr(),
+              call.getPolicy().cStr(), call.getRecordReason().cStr());
+  if (call.getResumption().size() > 0)
+    print_line("It goes on with the stream of " + text_of(call.getResumption()) + ".");
+  if (call.getMessage().size() > 0) print_line(call.getMessage().cStr());
   table shown({{"#", align::right},
                {"NODE"},
                {"ADDRESS"},
@@ -53,9 +54,9 @@ void print_call(admin::RecentCall::Reader call, const std::string& from) {
   for (const auto one : call.getAttempts())
     shown.add({std::to_string(++number), text_of(one.getNode()), text_of(one.getAddress()),
                duration_text(one.getStartedMicros()),
-               duration_text(call.getAgeMicros() + one.getStartedMicros()),
-               duration_text(one.getTookMicros()), one.getScore() < 0 ? "trial" : fixed(one.getScore(), 3),
-               text_of(one.getWhyChosen()), text_of(one.getOutcome()), text_of(one.getWhatFollowed())});
+               duration_text(call.getChainAgeMicros() + one.getStartedMicros()),
+               duration_text(one.getElapsedMicros()), one.getScore() < 0 ? "trial" : fixed(one.getScore(), 3),
+               text_of(one.getPickReason()), text_of(one.getOutcomeDetail()), text_of(one.getNextStep())});
   if (number > 0) shown.print();
   if (text_of(call.getPolicy()) == rpc::owner_policy) return;  // no score has decided
   number = 0;
@@ -67,12 +68,12 @@ void print_call(admin::RecentCall::Reader call, const std::string& from) {
 found_call find_call(const connection& to, const std::string& call, const std::string& node) {
   std::string forgotten, denied;
   for (const auto& one : to.answering(node)) {
-    auto told = to.admin().explainCall(call).on(one.self.node).within(ask_within).wait();
+    auto told = to.admin().explainCall(call).to_node(one.id.node).timeout(ask_within).wait();
     if (told) return {one.name, std::move(told)};
     const auto& why = told.error();
-    if (why.code == code::not_found && why.text.find("was not made by") == std::string::npos)
-      forgotten = why.text;
-    if (why.code == code::permission_denied) denied = why.text;
+    if (why.code == code::not_found && why.message.find("was not made by") == std::string::npos)
+      forgotten = why.message;
+    if (why.code == code::permission_denied) denied = why.message;
   }
   if (!denied.empty()) throw stopped(failed, denied);
   if (!forgotten.empty()) throw stopped(nothing_there, forgotten);

@@ -23,8 +23,9 @@ class call_tree {
   /// Asks all nodes, and says which do not answer. `id`: 32 hex digits.
   call_tree(const connection& to, const std::string& id) {
     const auto asked = to.answering();
-    auto told = fan_out(
-        asked, [&](const auto& one) { return to.admin().trace(id).on(one.self.node).within(ask_within); });
+    auto told = fan_out(asked, [&](const auto& one) {
+      return to.admin().trace(id).to_node(one.id.node).timeout(ask_within);
+    });
     stop_if_all_denied(told);
     for (std::size_t i = 0; i < asked.size(); ++i) {
       if (told[i])
@@ -77,20 +78,20 @@ class call_tree {
   };
   struct written_line {
     std::string by;
-    admin::CallLine::Reader line;
+    admin::LogLine::Reader line;
   };
 
   void add(const std::string& by, response<admin::Admin::TraceResults> told) {
     answers_.push_back(std::move(told));
     for (const auto call : answers_.back()->getCalls()) {
       for (const auto attempt : call.getAttempts()) spans_.push_back(wire::text_of(attempt.getSpan()));
-      below_[wire::text_of(call.getParent())].push_back({by, call});
+      below_[wire::text_of(call.getParentSpan())].push_back({by, call});
     }
-    for (const auto line : answers_.back()->getLines()) lines_.push_back({by, line});
+    for (const auto line : answers_.back()->getLogLines()) lines_.push_back({by, line});
   }
 
-  static std::string text_in(admin::CallLine::Reader line) {
-    return wire::text_of(line.getLevel()) + ": " + wire::text_of(line.getText());
+  static std::string text_in(admin::LogLine::Reader line) {
+    return wire::text_of(line.getLevel()) + ": " + wire::text_of(line.getMessage());
   }
 
   static constexpr std::size_t deepest = 30;  // nodes may say anything
@@ -99,13 +100,13 @@ class call_tree {
     const std::string before(2 * depth, ' ');
     to.add({before + wire::text_of(of.call.getService()) + "." + wire::text_of(of.call.getMethod()) + " by " +
                 of.by,
-            duration_text(of.call.getAgeMicros()), duration_text(of.call.getTookMicros()),
-            wire::text_of(of.call.getCode()), wire::text_of(of.call.getKeptFor())});
+            duration_text(of.call.getChainAgeMicros()), duration_text(of.call.getElapsedMicros()),
+            wire::text_of(of.call.getCode()), wire::text_of(of.call.getRecordReason())});
     for (const auto attempt : of.call.getAttempts()) {
       to.add({before + "  at " + wire::text_of(attempt.getNode()),
-              duration_text(of.call.getAgeMicros() + attempt.getStartedMicros()),
-              duration_text(attempt.getTookMicros()), wire::text_of(attempt.getOutcome()),
-              wire::text_of(attempt.getWhyChosen())});
+              duration_text(of.call.getChainAgeMicros() + attempt.getStartedMicros()),
+              duration_text(attempt.getElapsedMicros()), wire::text_of(attempt.getOutcomeDetail()),
+              wire::text_of(attempt.getPickReason())});
       for (const auto& each : lines_)
         if (wire::text_of(each.line.getSpan()) == wire::text_of(attempt.getSpan()))
           to.add({before + "    log", "", "", "", text_in(each.line)});

@@ -32,7 +32,7 @@ chaos_step step_of(const std::string& line, simulator::section& in, const char* 
   chaos_step step{line};
   wordexp_t split{};
   if (::wordexp(without_wildcards(line).c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
-    in.wrong(key, "\"" + line + "\": write one verb, with its words quoted as for a shell");
+    in.wrong(key, "\"" + line + "\": write one command, with its words quoted as for a shell");
     return step;
   }
   step.words.assign(split.we_wordv, split.we_wordv + split.we_wordc);
@@ -67,7 +67,7 @@ chaos_plan chaos_plan_of(simulator::section& from) {
     one.text("run", line);
     auto& step = plan.steps.emplace_back(step_of(line, one, "run"));
     one.time("timeout", step.timeout, 1ms);
-    one.time("for", step.lasts);
+    one.time("wait_after", step.lasts);
   });
   std::vector<std::string> lines;
   from.texts("finally", lines);

@@ -44,7 +44,7 @@ class stopped : public std::runtime_error {
 template <class T>
 T take(result<T> from, exit_code otherwise = failed) {
   if (!from)
-    throw stopped(from.error().code == code::not_found ? nothing_there : otherwise, from.error().text);
+    throw stopped(from.error().code == code::not_found ? nothing_there : otherwise, from.error().message);
   if constexpr (!std::is_void_v<T>) return std::move(*from);
 }
 
@@ -71,7 +71,7 @@ struct command_line {
   CLI::App* add_command(const std::string& name, const std::string& what, const std::string& examples,
                         std::function<void()> run) {
     auto* added = app.add_subcommand(name, what);
-    added->footer("Examples:\n" + examples + "\nOptions that hold for every verb: troupe --help");
+    added->footer("Examples:\n" + examples + "\nOptions that hold for every command: troupe --help");
     added->callback([chosen = &chosen, run = std::move(run)] { *chosen = run; });
     return added;
   }
@@ -85,7 +85,7 @@ inline CLI::Option* add_duration(CLI::App* to, const std::string& name, duration
           name,
           [&into, name](const std::string& text) {
             const auto read = parse_duration(text);
-            if (!read) throw CLI::ValidationError(name, read.error().text);
+            if (!read) throw CLI::ValidationError(name, read.error().message);
             into = *read;
           },
           what)

@@ -31,7 +31,8 @@ local::shown_files shown_by(const common_options& common, const local::local_clu
 
 connection::connection(const common_options& common) : address_(common.address) {
   if (!address_.empty()) {
-    if (const auto parts = split_host_port(address_); !parts) throw stopped(usage_error, parts.error().text);
+    if (const auto parts = split_host_port(address_); !parts)
+      throw stopped(usage_error, parts.error().message);
     const auto here = local_cluster_at(address_);
     const auto by = shown_by(common, here ? &*here : nullptr);
     keyring_ = by.keyring;
@@ -92,7 +93,7 @@ std::vector<membership::member> connection::answering() const {
 node_id connection::require(const std::string& name) const {
   std::vector<std::string> names;
   for (const auto& one : members()) {
-    if (one.name == name && should_answer(one)) return one.self.node;
+    if (one.name == name && should_answer(one)) return one.id.node;
     if (one.name == name)
       throw stopped(nothing_there,
                     "node " + name + " is " + std::string(to_string(one.state)) + ": see troupe members");
@@ -107,7 +108,7 @@ membership::member connection::asked(const std::string& from) const {
   if (!from.empty()) {
     const auto id = require(from);
     for (const auto& one : all)
-      if (one.self.node == id) return one;
+      if (one.id.node == id) return one;
     throw stopped(nothing_there, from + " is not there any more: see troupe members");
   }
   if (all.empty()) throw stopped(nothing_there, "nobody is alive in cluster " + cluster_);
@@ -120,7 +121,7 @@ std::vector<membership::member> connection::answering(const std::string& only) c
 
 bool connection::is_served(const std::string& service) const {
   for (const auto& one : answering())
-    for (const auto& offered : one.document.services)
+    for (const auto& offered : one.registration.services)
       if (offered.name == service) return true;
   return false;
 }
@@ -129,7 +130,7 @@ std::vector<membership::member> connection::serving(const std::string& service) 
   std::vector<membership::member> found;
   std::vector<std::string> known;
   for (auto& one : answering())
-    for (const auto& offered : one.document.services) {
+    for (const auto& offered : one.registration.services) {
       if (offered.name == service) found.push_back(one);
       if (std::find(known.begin(), known.end(), offered.name) == known.end()) known.push_back(offered.name);
     }
@@ -152,17 +153,17 @@ connection::target connection::target_of(const std::string& name) const {
 }
 
 reflection::interface_view connection::describe(const std::string& service) const {
-  std::map<membership::growth, std::vector<membership::member>, std::greater<>> by_growth;
-  for (const auto& one : serving(service)) by_growth[growth_of(one, service)].push_back(one);
+  std::map<membership::interface_revision, std::vector<membership::member>, std::greater<>> by_growth;
+  for (const auto& one : serving(service)) by_growth[interface_revision_of(one, service)].push_back(one);
   std::string problem;
   for (auto& [growth, asked] : by_growth) {
     if (asked.size() > describers_max) asked.resize(describers_max);
     const auto told = first_success(asked, [&](const auto& one) {
-      return admin().describe(service).on(one.self.node).within(describe_within);
+      return admin().describe(service).to_node(one.id.node).timeout(describe_within);
     });
     if (told)
       return take(reflection::interface_view::load(service, told->getInterfaceId(), told->getNodes()));
-    problem = told.error().text;
+    problem = told.error().message;
   }
   throw stopped(failed, "nobody who serves " + service + " tells its schema: " + problem);
 }

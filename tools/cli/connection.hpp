@@ -29,7 +29,7 @@ class connection {
   node& observer() { return *observer_; }
   const std::string& cluster() const { return cluster_; }
   /// Whether its nodes let in whoever reaches them; `warn` says so on stderr.
-  bool is_insecure() const { return !observer_->is_private(); }
+  bool is_insecure() const { return !observer_->is_encrypted(); }
   void warn_if_insecure() const;
   /// The file of its gossip keys; empty where none is known.
   const std::string& keyring() const { return keyring_; }

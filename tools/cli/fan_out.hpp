@@ -43,7 +43,7 @@ auto fan_out(const std::vector<membership::member>& whom, Ask ask) {
 /// On stderr: what the node would have told is missing from what is shown.
 inline void say_missing(const std::string& node, const error& why) {
   if (why.code == code::permission_denied)
-    std::fprintf(stderr, "troupe: %s refuses to tell: %s\n", node.c_str(), printable(why.text).c_str());
+    std::fprintf(stderr, "troupe: %s refuses to tell: %s\n", node.c_str(), printable(why.message).c_str());
   else
     std::fprintf(stderr, "troupe: %s does not answer\n", node.c_str());
 }
@@ -55,7 +55,7 @@ void stop_if_all_denied(const Answers& answers) {
     return !each && each.error().code == code::permission_denied;
   };
   if (!answers.empty() && std::all_of(answers.begin(), answers.end(), is_denial))
-    throw stopped(failed, printable(answers.front().error().text));
+    throw stopped(failed, printable(answers.front().error().message));
 }
 
 /// The first that is no error; else the last error. REQUIRES: somebody to ask.

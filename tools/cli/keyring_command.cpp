@@ -39,14 +39,14 @@ void give(const connection& to, const membership::member& whom, const security::
   std::string problem = "the keyring " + to.keyring() + " has no key";
   for (const auto& one : keys.entries()) {
     if (!one.secret) continue;
-    const auto sealed = seal.seal(one, security::content::order, security::recipient::of(whom.self),
+    const auto sealed = seal.seal(one, security::content::order, security::recipient::of(whom.id),
                                   keys.digest(), {first, order.size()});
     const auto done =
         to.admin()
-            .orderKeys([&](auto params) {
-              params.setOrder({reinterpret_cast<const kj::byte*>(sealed.data()), sealed.size()});
+            .updateKeyring([&](auto params) {
+              params.setCommand({reinterpret_cast<const kj::byte*>(sealed.data()), sealed.size()});
             })
-            .on(whom.self.node)
+            .to_node(whom.id.node)
             .wait();
     if (done) return;
     problem = done.error().explain();
@@ -86,7 +86,7 @@ void check(const connection& to, const key_options& wanted) {
                     (use ? " cannot be seen to have key " + wanted.what + " yet: wait, or install it there"
                          : " cannot be seen to seal with another key than " + wanted.what +
                                " yet: wait, or use another key first") +
-                    ". Who is away catches up when it comes back, so --anyway goes on without it");
+                    ". Who is away catches up when it comes back, so --force goes on without it");
 }
 
 /// What the node did, done to the file of --keyring as well, so that it opens the cluster tomorrow.
@@ -127,7 +127,8 @@ void run_keyring_command(const common_options& common, key_options wanted) {
     text = "install " + fresh->to_text();
     wanted.what = to_string(fresh->id());
   } else if (!security::parse_key_id(wanted.what)) {
-    throw stopped(usage_error, "keys " + wanted.action + " wants the ID of a key, as troupe keys shows it");
+    throw stopped(usage_error,
+                  "keyring " + wanted.action + " wants the ID of a key, as troupe keyring shows it");
   }
   if (wanted.compromised) text += " compromised";
   const connection to(common);
@@ -147,7 +148,7 @@ void run_keyring_command(const common_options& common, key_options wanted) {
   });
   if (!common.keyring.empty()) follow(common.keyring, keys, wanted, fresh);
   const auto what =
-      wanted.action == "install" ? "key " + wanted.what + " opens gossip; troupe keys use " + wanted.what +
+      wanted.action == "install" ? "key " + wanted.what + " opens gossip; troupe keyring use " + wanted.what +
                                        " makes it the one that seals"
       : wanted.action == "use" ? "key " + wanted.what + " seals gossip"
       : wanted.compromised
@@ -157,7 +158,7 @@ void run_keyring_command(const common_options& common, key_options wanted) {
     std::fprintf(stderr, "troupe: %s did not hear of it within %s; gossip goes on telling\n",
                  joined(late).c_str(), format_duration(spread_within).c_str());
   print_outcome(common, what,
-                json::object({{"action", wanted.action}, {"key", wanted.what}, {"notYet", late}}));
+                json::object({{"action", wanted.action}, {"key", wanted.what}, {"pending", late}}));
 }
 
 }  // namespace troupe::command

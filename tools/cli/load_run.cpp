@@ -48,7 +48,7 @@ simulator::curve times_by_nines(const std::string& name, const traffic::histogra
 CLI::Option* add_load_options(CLI::App* command, load_options& into) {
   using texts = std::vector<std::string>;
   auto* const closed = command
-                           ->add_option("--in-flight", into.in_flight,
+                           ->add_option("--concurrency", into.in_flight,
                                         "a closed loop: so many at once, the next when one ends")
                            ->check(CLI::Range(1u, load_in_flight_max));
   command->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
@@ -62,7 +62,7 @@ CLI::Option* add_load_options(CLI::App* command, load_options& into) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME=LIMIT");
-  command->add_option("--picture", into.chart_file, "draws the times of each replica, as SVG")
+  command->add_option("--chart", into.chart_file, "draws the times of each replica, as SVG")
       ->type_name("FILE");
   return closed;
 }
@@ -81,18 +81,18 @@ load_run::load_run(const connection& to, const std::string& service, const load_
   what.make = [&, make = std::move(what.make)](std::uint64_t number) {
     auto made = make(number);
     if (!made) return made;
-    (void)std::move(*made).on(only);
-    if (options.timeout > 0ns) (void)std::move(*made).within(options.timeout);
-    for (const auto& [key, value] : options.metadata) (void)std::move(*made).with(key, value);
+    (void)std::move(*made).to_node(only);
+    if (options.timeout > 0ns) (void)std::move(*made).timeout(options.timeout);
+    for (const auto& [key, value] : options.metadata) (void)std::move(*made).metadata(key, value);
     return made;
   };
   // Links are made now: their handshakes are no part of any call's time.
   const auto serving = to.serving(service);
   if (only &&
-      std::none_of(serving.begin(), serving.end(), [&](const auto& one) { return one.self.node == only; }))
+      std::none_of(serving.begin(), serving.end(), [&](const auto& one) { return one.id.node == only; }))
     throw stopped(nothing_there, options.node + " does not serve " + service + ": see troupe services");
   (void)fan_out(serving,
-                [&](const auto& one) { return to.admin().node().on(one.self.node).within(ask_within); });
+                [&](const auto& one) { return to.admin().node().to_node(one.id.node).timeout(ask_within); });
 
   const until_interrupted running(duration::max());
   progress_line progress;
@@ -105,7 +105,7 @@ load_run::load_run(const connection& to, const std::string& service, const load_
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
   for (const auto& known : {serving, to.members()})
-    for (const auto& one : known) names[one.self.node] = one.name;
+    for (const auto& one : known) names[one.id.node] = one.name;
   for (const auto& [id, counted] : found_.by_replica)
     replicas_[names.contains(id) ? names[id] : to_hex(id.value)] = counted;
 }
@@ -148,12 +148,12 @@ nlohmann::ordered_json load_run::as_json() const {
     auto& codes = value["codes"] = object::object();
     for (const auto& [how, count] : counted.errors_by_code) codes[to_string(how)] = count;
     for (const auto& each : traffic::quantiles)
-      value["micros"][std::string(each.name)] = to_micros(counted.times.quantile(each.share));
+      value["latencyMicros"][std::string(each.name)] = to_micros(counted.times.quantile(each.share));
     return value;
   };
   auto value = of(all());
-  value["lastedMicros"] = to_micros(found_.lasted);
-  value["lateP99Micros"] = to_micros(found_.lateness.quantile(.99));
+  value["elapsedMicros"] = to_micros(found_.lasted);
+  value["scheduleLagP99Micros"] = to_micros(found_.lateness.quantile(.99));
   auto& replicas = value["replicas"] = object::object();
   for (const auto& [name, counted] : replicas_) replicas[name] = of(counted);
   return value;
@@ -168,7 +168,7 @@ void load_run::conclude(std::vector<std::string> complaints) const {
                            {times_by_nines("in all", all().times)}};
     for (const auto& [name, counted] : replicas_) drawn.curves.push_back(times_by_nines(name, counted.times));
     if (const auto written = write_chart(drawn, options_.chart_file); !written)
-      complaints.push_back(written.error().text);
+      complaints.push_back(written.error().message);
   }
   for (const auto& expected : options_.expected)
     if (auto missed = expected(all(), found_.lasted); !missed.empty())

@@ -23,7 +23,7 @@ struct load_options {
   std::string chart_file;
 };
 
-/// Gives --in-flight, which excludes what opens the loop.
+/// Gives --concurrency, which excludes what opens the loop.
 CLI::Option* add_load_options(CLI::App* command, load_options& into);
 
 /// With its flaws on stderr. Throws stopped.

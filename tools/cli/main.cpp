@@ -71,7 +71,7 @@ int complain(const CLI::App& app, const stopped& problem) {
 int main(int argc, char** argv) {
   CLI::App app(about, "troupe");
   app.footer(footer);
-  app.get_formatter()->label("SUBCOMMAND", "VERB");
+  app.get_formatter()->label("SUBCOMMAND", "COMMAND");
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "troupe " TROUPE_VERSION);

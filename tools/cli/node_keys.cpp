@@ -18,14 +18,14 @@ std::vector<node_keys> keys_of_everybody(const connection& to) {
   for (const auto& one : to.answering()) {
     auto& read = all.emplace_back();
     read.node = one.name;
-    const auto told = to.admin().keys().on(one.self.node).within(ask_within).wait();
+    const auto told = to.admin().keyring().to_node(one.id.node).timeout(ask_within).wait();
     if (!told) continue;
     read.answers = true;
-    read.sealed = told->getSealed();
-    read.kept = text_of(told->getKept());
-    read.problem = text_of(told->getProblem());
+    read.sealed = told->getEncrypted();
+    read.kept = text_of(told->getFile());
+    read.problem = text_of(told->getError());
     for (const auto key : told->getKeys())
-      read.keys.push_back({text_of(key.getId()), text_of(key.getStanding()), key.getPrimary()});
+      read.keys.push_back({text_of(key.getId()), text_of(key.getState()), key.getPrimary()});
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.node < b.node; });
   return all;

@@ -16,7 +16,7 @@ const reflection::method_view& find_method(const reflection::interface_view& in,
   std::vector<std::string_view> names;
   for (const auto& one : in.methods()) {
     all += "\n  " + one.signature();
-    names.emplace_back(one.facts.name);
+    names.emplace_back(one.info.name);
   }
   if (name.empty())
     throw stopped(nothing_there, in.service() + " is a service: say which method; there are" + all);
@@ -41,11 +41,11 @@ void add_metadata_option(CLI::App* command, router::metadata& into) {
     for (const auto& each : all) {
       const auto at = each.find('=');
       if (at == 0 || at == std::string::npos)
-        throw CLI::ValidationError("--with", "'" + each + "' is not KEY=VALUE");
+        throw CLI::ValidationError("--metadata", "'" + each + "' is not KEY=VALUE");
       into.emplace_back(each.substr(0, at), each.substr(at + 1));
     }
   };
-  command->add_option_function<texts>("--with", with, "metadata of each call: a token, a tenant")
+  command->add_option_function<texts>("--metadata", with, "metadata of each call: a token, a tenant")
       ->allow_extra_args(false)
       ->type_name("KEY=VALUE");
 }

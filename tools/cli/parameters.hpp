@@ -19,7 +19,7 @@ result<std::string> content_of(const std::string& path);
 /// What was said, or of "@FILE" the file's content. Throws stopped.
 std::string params_text(const std::string& said);
 
-/// --with KEY=VALUE
+/// --metadata KEY=VALUE
 void add_metadata_option(CLI::App* command, router::metadata& into);
 
 }  // namespace troupe::command

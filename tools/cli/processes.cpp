@@ -41,7 +41,7 @@ json node_status_json(const local::node_status& node) {
   return json::object({{"name", node.name},
                        {"group", node.group},
                        {"state", std::string(to_string(node.state))},
-                       {"ending", node.ending},
+                       {"exitReason", node.ending},
                        {"pid", node.state == local::process_state::exited ? 0 : node.process.pid},
                        {"address", node.address},
                        {"log", node.log.string()}});
@@ -121,7 +121,7 @@ void signal_nodes(const common_options& common, const std::vector<std::string>& 
 
 local::local_cluster local_cluster_of(const common_options& common) {
   if (!common.address.empty())
-    throw stopped(usage_error, "this verb works on the processes of this machine: leave --address out");
+    throw stopped(usage_error, "this command works on the processes of this machine: leave --address out");
   const auto names = clusters_here();
   auto name = common.cluster;
   if (name.empty() && names.empty())
@@ -148,7 +148,7 @@ std::optional<local::local_cluster> local_cluster_at(const std::string& address)
 
 void await_ready(const local::local_cluster& here, std::vector<std::string> names) {
   if (const auto ready = local::wait_until_ready(here, std::move(names), ready_limit); !ready)
-    throw stopped(failed, ready.error().text);
+    throw stopped(failed, ready.error().message);
 }
 
 void add_start_options(CLI::App* command, start_options& into) {
@@ -167,7 +167,7 @@ local::local_cluster start_cluster(const common_options& common, local::cluster_
     if (group.working_directory.empty()) group.working_directory = fs::current_path();
   auto made = local::local_cluster::up(
       file, {.folder = local::default_folder(file.name), .log_level = options.log_level});
-  if (!made) throw stopped(not_started, made.error().text);
+  if (!made) throw stopped(not_started, made.error().message);
   std::error_code ignored;  // keep_logs reports it if the folder is still in the way
   fs::remove_all(failed_logs_folder(*made), ignored);
 
@@ -183,7 +183,7 @@ local::local_cluster start_cluster(const common_options& common, local::cluster_
     const auto logs = keep_logs(*made);
     (void)made->down(std::chrono::seconds(2));
     throw stopped(not_started,
-                  ready.error().text + "\ncluster " + made->name() + " was ended again; " + logs);
+                  ready.error().message + "\ncluster " + made->name() + " was ended again; " + logs);
   }
   return *std::move(made);
 }

@@ -29,14 +29,14 @@ inline simulator::recorded_traffic read_traffic(const std::string& path) {
     const auto& key = each.method->affinity;
     const bool has_key = std::all_of(key.begin(), key.end(), reflection::may_be_shown);
     made.requests.push_back({.arrives = each.arrived,
-                             .work = to_seconds(std::max<duration>(duration(facts.getWorkedNanos()), 1us)),
-                             .awaits = duration(facts.getAwaitedNanos()),
+                             .work = to_seconds(std::max<duration>(duration(facts.getExecutionNanos()), 1us)),
+                             .awaits = duration(facts.getSuspendedNanos()),
                              .key = has_key ? affinity_key(*each.method, each.params()) : std::nullopt,
                              .method = facts.getOrdinal(),
                              .router = static_cast<std::uint32_t>(caller % routers_max),
                              .replica = facts.getReplica()});
     made.workers[facts.getReplica()] = std::max<std::uint32_t>(facts.getWorkers(), 1);
-    made.deadline = std::clamp<duration>(duration(facts.getAllowedNanos()), made.deadline, 24h);
+    made.deadline = std::clamp<duration>(duration(facts.getTimeoutNanos()), made.deadline, 24h);
   }
   return made;
 }

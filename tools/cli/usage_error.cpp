@@ -74,9 +74,9 @@ std::string usage_error_message(const CLI::ParseError& problem, const CLI::App& 
   } else if (!rest.empty()) {
     text = commands.empty()
                ? "'" + redact(rest.front()) + "' is more than " + line + " takes"
-               : "there is no verb '" + redact(rest.front()) + "'" + did_you_mean(rest.front(), commands);
+               : "there is no command '" + redact(rest.front()) + "'" + did_you_mean(rest.front(), commands);
   } else if (!commands.empty() && dynamic_cast<const CLI::RequiredError*>(&problem) != nullptr) {
-    text = line + " needs a verb";
+    text = line + " needs a command";
   }
   return text + " (" + line + " --help tells more)";
 }

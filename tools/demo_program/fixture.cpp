@@ -101,14 +101,14 @@ void fixture::begin(const settings& how) {
 
 std::optional<node_id> fixture::id_of(const std::string& node) const {
   for (const auto& member : observer_.members())
-    if (member.name == node) return member.self.node;
+    if (member.name == node) return member.id.node;
   return std::nullopt;
 }
 
 std::vector<node_id> fixture::fronts() const {
   std::vector<node_id> found;
   for (const auto& member : observer_.members())
-    if (member.name.starts_with("front-")) found.push_back(member.self.node);
+    if (member.name.starts_with("front-")) found.push_back(member.id.node);
   return found;
 }
 
@@ -120,7 +120,8 @@ std::vector<std::string> fixture::members() const {
 }
 
 std::string fixture::member_state(const std::string& node) const {
-  const auto told = observer_.client<admin::Admin>().members().on(fronts().front()).within(ask_within).wait();
+  const auto told =
+      observer_.client<admin::Admin>().members().to_node(fronts().front()).timeout(ask_within).wait();
   if (!told) return "unknown";
   for (const auto member : told->getMembers())
     if (node == member.getName().cStr()) return member.getState().cStr();
@@ -132,8 +133,8 @@ replica_view fixture::seen_by_fronts(const std::string& service, const std::stri
   for (const auto front : fronts()) {
     const auto told = observer_.client<admin::Admin>()
                           .explain(service, admin::ANY_METHOD, false, 0)
-                          .on(front)
-                          .within(ask_within)
+                          .to_node(front)
+                          .timeout(ask_within)
                           .wait();
     if (!told) continue;
     for (const auto candidate : told->getExplanation().getCandidates()) {
@@ -149,9 +150,10 @@ replica_view fixture::seen_by_fronts(const std::string& service, const std::stri
 std::uint64_t fixture::sent_to(const std::string& node) const {
   std::uint64_t sum = 0;
   for (const auto front : fronts()) {
-    const auto told = observer_.client<admin::Admin>().links().on(front).within(ask_within).wait();
+    const auto told =
+        observer_.client<admin::Admin>().connections().to_node(front).timeout(ask_within).wait();
     if (!told) continue;
-    for (const auto link : told->getLinks())
+    for (const auto link : told->getConnections())
       if (node == link.getNode().cStr() && std::string_view("out") == link.getDirection().cStr())
         sum += link.getSentBytes();
   }
@@ -163,9 +165,9 @@ std::map<std::string, std::uint64_t> fixture::requests() const {
   std::vector<std::pair<std::string, node_id>> shards;
   for (const auto& member : observer_.members())
     if (member.name.starts_with("shard") && member.state == membership::state::alive)
-      shards.emplace_back(member.name, member.self.node);
+      shards.emplace_back(member.name, member.id.node);
   for (const auto& [name, id] : shards) {
-    const auto told = observer_.client<admin::Admin>().services().on(id).within(ask_within).wait();
+    const auto told = observer_.client<admin::Admin>().services().to_node(id).timeout(ask_within).wait();
     if (!told) continue;
     for (const auto service : told->getServices())
       if (std::string_view(service.getName().cStr()).starts_with("search."))
@@ -179,8 +181,8 @@ result<void> fixture::slow(const std::string& node, const std::string& service, 
   if (!id) return error{code::not_found, node + " is no member"};
   const auto micros =
       static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(delay).count());
-  const auto done = observer_.client<admin::Admin>().fault(service, micros, 0, 0).on(*id).wait();
-  if (!done) return error{done.error().code, done.error().text};
+  const auto done = observer_.client<admin::Admin>().fault(service, micros, 0, 0).to_node(*id).wait();
+  if (!done) return error{done.error().code, done.error().message};
   return {};
 }
 

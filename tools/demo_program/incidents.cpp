@@ -188,7 +188,7 @@ result<std::vector<incident>> run_incidents(fixture& on, duration length, const 
   for (const auto& act : acts) {
     say(act.announcement);
     auto seen = act.run(on, length);
-    if (!seen) return error{seen.error().code, std::string(act.announcement) + ": " + seen.error().text};
+    if (!seen) return error{seen.error().code, std::string(act.announcement) + ": " + seen.error().message};
     found.push_back(std::move(*seen));
   }
   return found;

@@ -3,7 +3,7 @@
 //
 //   troupe-demo                   about a minute
 //   troupe-demo --quick           half a minute
-//   troupe-demo --stay            and goes on afterwards, with the cluster's page
+//   troupe-demo --keep-running    and goes on afterwards, with the cluster's page
 //   troupe-demo -o json           the result as JSON on stdout; everything else is on stderr
 #include <cstdio>
 #include <filesystem>
@@ -43,7 +43,8 @@ int main(int argc, char** argv) {
   using namespace troupe;
   CLI::App parser(
       "Runs a cluster, breaks it in six ways, and shows what its callers noticed.\n"
-      "Exit codes: 0 no idempotent call failed, no unsafe one was executed twice and the stream was whole, 1 "
+      "Exit codes: 0 no idempotent call failed, no non-idempotent one was executed twice and the stream was "
+      "whole, 1 "
       "otherwise, 2 it could not be run.");
   bool quick = false;
   bool stays = false;
@@ -51,7 +52,7 @@ int main(int argc, char** argv) {
   demo::settings how;
   how.cluster_file = TROUPE_SEARCH_EXAMPLE;
   parser.add_flag("--quick", quick, "half a minute instead of one");
-  parser.add_flag("--stay", stays, "the cluster and its load go on afterwards, until Ctrl+C");
+  parser.add_flag("--keep-running", stays, "the cluster and its load go on afterwards, until Ctrl+C");
   parser.add_option("-o,--output", format, "table or json")->check(CLI::IsMember({"table", "json"}));
   parser.add_option("--rate", how.queries_per_second, "queries a second")->check(CLI::Range(1., 100'000.));
   CLI11_PARSE(parser, argc, argv);
@@ -59,7 +60,7 @@ int main(int argc, char** argv) {
 
   say("starting a cluster from " + how.cluster_file.string());
   auto set = demo::fixture::set(how);
-  if (!set) return std::fprintf(stderr, "troupe-demo: %s\n", set.error().text.c_str()), not_run;
+  if (!set) return std::fprintf(stderr, "troupe-demo: %s\n", set.error().message.c_str()), not_run;
   auto& on = **set;
   demo::results found;
   found.processes = on.cluster().nodes().size();
@@ -70,7 +71,8 @@ int main(int argc, char** argv) {
     const demo::live_view view(on);
     std::this_thread::sleep_for(quick ? std::chrono::milliseconds(2500) : std::chrono::seconds(5));
     auto incidents = demo::run_incidents(on, quick ? std::chrono::seconds(4) : std::chrono::seconds(10), say);
-    if (!incidents) return std::fprintf(stderr, "troupe-demo: %s\n", incidents.error().text.c_str()), not_run;
+    if (!incidents)
+      return std::fprintf(stderr, "troupe-demo: %s\n", incidents.error().message.c_str()), not_run;
     found.incidents = std::move(*incidents);
   }
   // A process that ended without being told to is nothing to be balanced away.
@@ -81,7 +83,7 @@ int main(int argc, char** argv) {
     return not_run;
   }
   const auto twice = on.executed_twice();
-  if (!twice) return std::fprintf(stderr, "troupe-demo: %s\n", twice.error().text.c_str()), not_run;
+  if (!twice) return std::fprintf(stderr, "troupe-demo: %s\n", twice.error().message.c_str()), not_run;
   found.executed_twice = *twice;
   found.length = runtime::now() - begun;
   found.calls = on.queries_sent();

@@ -20,7 +20,7 @@ json summary_json(const load::summary& what) {
                        {"failed", what.failed},
                        {"p50Ms", to_millis(what.p50)},
                        {"p99Ms", to_millis(what.p99)},
-                       {"worstMs", to_millis(what.worst)}});
+                       {"maxMs", to_millis(what.worst)}});
 }
 
 }  // namespace
@@ -41,16 +41,16 @@ std::string as_table(const results& what) {
   text += "\n";
   for (const auto& each : what.incidents)
     text += "  " + each.name + ": " + each.what + "; " + each.remark + "\n";
-  std::snprintf(line.data(), line.size(),
-                "\n%zu processes, %s: %llu idempotent calls, %llu failed; %llu unsafe calls, %llu failed, "
-                "%llu executed "
-                "twice\np50 %s, p99 %s, worst %s over everything\n",
-                what.processes, format_duration(what.length).c_str(),
-                static_cast<unsigned long long>(what.calls), static_cast<unsigned long long>(what.failed),
-                static_cast<unsigned long long>(what.unsafe_calls),
-                static_cast<unsigned long long>(what.unsafe_failed),
-                static_cast<unsigned long long>(what.executed_twice), format_duration(what.all.p50).c_str(),
-                format_duration(what.all.p99).c_str(), format_duration(what.all.worst).c_str());
+  std::snprintf(
+      line.data(), line.size(),
+      "\n%zu processes, %s: %llu idempotent calls, %llu failed; %llu non-idempotent calls, %llu failed, "
+      "%llu executed "
+      "twice\np50 %s, p99 %s, worst %s over everything\n",
+      what.processes, format_duration(what.length).c_str(), static_cast<unsigned long long>(what.calls),
+      static_cast<unsigned long long>(what.failed), static_cast<unsigned long long>(what.unsafe_calls),
+      static_cast<unsigned long long>(what.unsafe_failed),
+      static_cast<unsigned long long>(what.executed_twice), format_duration(what.all.p50).c_str(),
+      format_duration(what.all.p99).c_str(), format_duration(what.all.worst).c_str());
   text += line.data();
   text += "a stream of " + std::to_string(what.stream.ticks.items) +
           " ticks: " + std::to_string(what.stream.ticks.misplaced) + " lost or twice, at most " +
@@ -64,16 +64,16 @@ std::string as_json(const results& what) {
   json incidents = json::array();
   for (const auto& each : what.incidents) {
     json fields = {{"name", each.name},
-                   {"what", each.what},
+                   {"description", each.what},
                    {"before", summary_json(each.before)},
                    {"secondAround", summary_json(each.around)},
                    {"during", summary_json(each.during)},
                    {"addedP99Ms", to_millis(each.added_p99)},
-                   {"shunnedAfterMs", millis(each.shunned_after)},
+                   {"avoidedAfterMs", millis(each.shunned_after)},
                    {"deadAfterMs", millis(each.dead_after)},
                    {"servingAfterMs", millis(each.serving_after)},
                    {"bytesSentAfterFirstSecond", each.sent_late ? json(*each.sent_late) : json()},
-                   {"remark", each.remark}};
+                   {"note", each.remark}};
     incidents.push_back(std::move(fields));
   }
   const json all = json::object({{"passed", what.passed()},
@@ -81,11 +81,11 @@ std::string as_json(const results& what) {
                                  {"seconds", to_seconds(what.length)},
                                  {"idempotentCalls", what.calls},
                                  {"idempotentFailed", what.failed},
-                                 {"unsafeCalls", what.unsafe_calls},
-                                 {"unsafeFailed", what.unsafe_failed},
-                                 {"unsafeExecutedTwice", what.executed_twice},
+                                 {"nonIdempotentCalls", what.unsafe_calls},
+                                 {"nonIdempotentFailed", what.unsafe_failed},
+                                 {"nonIdempotentExecutedTwice", what.executed_twice},
                                  {"ticks", what.stream.ticks.items},
-                                 {"ticksLostOrTwice", what.stream.ticks.misplaced},
+                                 {"ticksLostOrDuplicated", what.stream.ticks.misplaced},
                                  {"longestGapMs", to_millis(what.stream.ticks.longest_gap)},
                                  {"all", summary_json(what.all)},
                                  {"incidents", std::move(incidents)},

@@ -31,7 +31,7 @@ void tick_reader::read(const node& by) {
     seen_.problem = "its service ended it";
   } catch (const call_failed& broke) {
     const std::lock_guard held(mutex_);
-    seen_.problem = broke.problem().explain();
+    seen_.problem = broke.error().explain();
   }
 }
 

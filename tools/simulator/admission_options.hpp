@@ -1,4 +1,4 @@
-// Reads the admission options of simulated replicas. They have the same names as in `troupe::hosting`.
+// Reads the admission options of simulated replicas. They have the same names as in `troupe::service_config`.
 #pragma once
 
 #include <troupe/admission/options.hpp>
@@ -8,7 +8,7 @@
 namespace troupe::simulator {
 
 inline void read_admission(section& table, admission::options& options) {
-  table.count("in_flight_max", options.in_flight_max, 1, 1'000'000);
+  table.count("max_in_flight", options.max_in_flight, 1, 1'000'000);
   table.count("max_queue_size", options.max_queue_size, 0, 1'000'000);
   table.time("max_queue_delay", options.max_queue_delay);
   table.flag("deadline_check", options.deadline_check);

@@ -44,7 +44,7 @@ constexpr std::uint32_t quick_nodes = 200;
 
 template <class T>
 T take(result<T> from) {
-  if (!from) throw std::runtime_error(from.error().text);
+  if (!from) throw std::runtime_error(from.error().message);
   if constexpr (!std::is_void_v<T>) return std::move(*from);
 }
 
@@ -56,7 +56,7 @@ settings read_settings(const std::vector<std::string>& from,
     if (at == 0 || at == std::string::npos)
       throw std::runtime_error("--set takes NAME=VALUE, not '" + each + "'");
     if (const auto done = read(each.substr(0, at), each.substr(at + 1), into); !done)
-      throw std::runtime_error("--set: " + done.error().text);
+      throw std::runtime_error("--set: " + done.error().message);
   }
   return into;
 }
@@ -191,7 +191,7 @@ void add_common(CLI::App* command, const std::shared_ptr<wishes>& what) {
 }
 
 void add_chart_option(CLI::App* command, const std::shared_ptr<wishes>& what) {
-  command->add_option("--pictures", what->chart_dir, "writes SVG files there")->type_name("FOLDER");
+  command->add_option("--chart-dir", what->chart_dir, "writes SVG files there")->type_name("DIR");
 }
 
 }  // namespace
@@ -212,8 +212,9 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
                     "one seed, a fifth of the time where nothing happens at set times");
   command
       ->add_option("--set", what->settings,
-                   "an option of balance, for ours, or of retry or routing, for the whole router: "
-                   "cost_floor=2ms, ejection.first=2s (framework/docs/options.md, and the internal members "
+                   "an option of balancing, for ours, or of retry or routing, for the whole router: "
+                   "cost_floor=2ms, outlier_detection.base_ejection_time=2s (framework/docs/options.md, and "
+                   "the internal members "
                    "of the option structs)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
@@ -223,8 +224,8 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
                                         "instead: which policy serves the calls of troupe record best")
                            ->type_name("FILE")
                            ->excludes("scenarios")
-                           ->excludes("--pictures");
-    command->add_option("--pace", what->pace, "at so many times their rate")
+                           ->excludes("--chart-dir");
+    command->add_option("--speed", what->pace, "at so many times their rate")
         ->check(number_between("0.001", "1000000"))
         ->needs(file);
   }
@@ -233,7 +234,7 @@ void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_re
       "  troupe sim balance                             every scenario, every policy\n"
       "  troupe sim balance prequal_grid --quick        a first look\n"
       "  troupe sim balance sinkhole --seed 3           one run again\n"
-      "  troupe sim balance mine.toml --pictures out    a scenario of your own");
+      "  troupe sim balance mine.toml --chart-dir out   a scenario of your own");
   command->callback(
       [what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
 }
@@ -245,10 +246,10 @@ void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
       to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
   command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
-  command->add_option("--modes", what->columns, "only these: ours, memberlist, swim")
+  command->add_option("--modes", what->columns, "only these: troupe, memberlist, swim")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->check(CLI::IsMember({"ours", "memberlist", "swim"}))
+      ->check(CLI::IsMember({"troupe", "memberlist", "swim"}))
       ->type_name("NAME");
   add_common(command, what);
   add_chart_option(command, what);
@@ -260,9 +261,10 @@ void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
   command
-      ->add_option("--set", what->settings,
-                   "an option of membership, such as suspicion_alpha=3 (framework/docs/options.md, and the "
-                   "internal members of membership::options)")
+      ->add_option(
+          "--set", what->settings,
+          "an option of membership, such as suspicion_multiplier=3 (framework/docs/options.md, and the "
+          "internal members of membership::options)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   command->footer(
@@ -270,7 +272,7 @@ void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
       "  troupe sim membership --table                  every row, beside SWIM and memberlist\n"
       "  troupe sim membership split --seed 3           one run again\n"
       "  troupe sim membership --schedules 10000        random faults, a nightly length\n"
-      "  troupe sim membership mine.toml --pictures out a scenario of your own, or one that failed");
+      "  troupe sim membership mine.toml --chart-dir out a scenario of your own, or one that failed");
   command->callback([what, chosen = &chosen] { *chosen = [what] { hold_membership(*what); }; });
 }
 
@@ -280,7 +282,7 @@ void add_graphs_command(CLI::App& to, std::function<void()>& chosen) {
   auto* command = to.add_subcommand("graphs", "Overload in graphs of services: who is refused, and where");
   command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
       ->type_name("SCENARIO");
-  command->add_option("--rules", what->columns, "only these, such as troupe,rajomon")
+  command->add_option("--policies", what->columns, "only these, such as troupe,rajomon")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME");
@@ -295,7 +297,7 @@ void add_graphs_command(CLI::App& to, std::function<void()>& chosen) {
   command->footer(
       "Examples:\n"
       "  troupe sim graphs                              every scenario, every rule\n"
-      "  troupe sim graphs mine.toml --rules troupe     a graph of your own");
+      "  troupe sim graphs mine.toml --policies troupe  a graph of your own");
   command->callback([what, chosen = &chosen] { *chosen = [what] { hold_graphs(*what); }; });
 }
 

@@ -36,7 +36,7 @@ std::vector<const option_names::entry*> option_names::ending_with(std::string_vi
 }
 
 result<const option_names::entry*> option_names::find(std::string_view name) const {
-  const auto found = ending_with(option_name(name));
+  const auto found = ending_with(normalize_option_name(name));
   if (found.size() == 1) return found.front();
   std::vector<std::string_view> names;
   std::string all;
@@ -45,7 +45,7 @@ result<const option_names::entry*> option_names::find(std::string_view name) con
   const auto text = "'" + std::string(name) + "'";
   if (!found.empty()) return error{code::invalid_argument, "the option " + text + " may be " + all};
   for (const auto& each : entries_) all.append(all.empty() ? "" : ", ").append(shortest_name(each));
-  const auto meant = did_you_mean(option_name(name), names);
+  const auto meant = did_you_mean(normalize_option_name(name), names);
   return error{code::invalid_argument,
                "there is no option " + text + (meant.empty() ? "; there are " + all : meant)};
 }

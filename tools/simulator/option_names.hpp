@@ -1,8 +1,9 @@
 // Options of the cores by name, as --set and scenario files change them.
 //
 // The names come from the lists of the sections. A name's last parts do where only one option ends so:
-// "first", "ejection.first" and "balance.ejection.first". Values are numbers, times in seconds and flags as 0
-// and 1, or texts: 0.002, "2ms", "true".
+// "base_ejection_time", "outlier_detection.base_ejection_time" and
+// "balancing.outlier_detection.base_ejection_time". Values are numbers, times in seconds and flags as 0 and
+// 1, or texts: 0.002, "2ms", "true".
 #pragma once
 
 #include <map>

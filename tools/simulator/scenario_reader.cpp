@@ -28,15 +28,15 @@ void complaints::add(const std::string& path, const std::string& what) {
 threshold read_threshold(section& from, std::string of) {
   threshold it;
   it.of = std::move(of);
-  from.text("figure", it.figure);
-  from.text("of", it.of);
+  from.text("metric", it.figure);
+  from.text("subject", it.of);
   if (from.has("at_least")) it.is = threshold::side::at_least;
   from.number("at_most", it.factor, 0, 1e9);
   from.number("at_least", it.factor, 0, 1e9);
-  from.text("times", it.times);
+  from.text("baseline", it.times);
   from.text("cell", it.cell);
-  from.number("plus", it.plus, 0, 1e9);
-  if (it.figure.empty()) from.complain("this [[aim]] has no figure");
+  from.number("margin", it.plus, 0, 1e9);
+  if (it.figure.empty()) from.complain("this [[threshold]] has no metric");
   return it;
 }
 

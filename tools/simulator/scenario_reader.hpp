@@ -185,7 +185,7 @@ class section {
         continue;
       }
       if (const auto done = read(name, text_of(value), into); !done)
-        to_.add(path_ + name, path_.substr(0, path_.size() - 1) + ": " + done.error().text);
+        to_.add(path_ + name, path_.substr(0, path_.size() - 1) + ": " + done.error().message);
     }
   }
   static std::string text_of(const toml::node& value) {
@@ -212,7 +212,7 @@ class section {
   std::vector<std::string> known_;
 };
 
-/// An [[aim]]; `of` is whose figure is meant unless it says so.
+/// An [[threshold]]; `of` is whose figure is meant unless it says so.
 threshold read_threshold(section& from, std::string of);
 
 /// One cell of a file.

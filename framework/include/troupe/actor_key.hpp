@@ -11,7 +11,7 @@ namespace troupe {
 
 struct actor_key {
   /// A call with a longer one fails as INVALID_ARGUMENT.
-  static constexpr std::size_t bytes_max = 1024;
+  static constexpr std::size_t max_bytes = 1024;
   /// Text and Data as they are; integers, Bool and enums as their decimal number.
   std::string text;
 };

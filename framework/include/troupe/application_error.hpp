@@ -31,7 +31,7 @@ class call_failed : public std::runtime_error {
  public:
   explicit call_failed(call_error problem)
       : std::runtime_error(problem.explain()), problem_(std::move(problem)) {}
-  const call_error& problem() const { return problem_; }
+  const call_error& error() const { return problem_; }
 
  private:
   call_error problem_;

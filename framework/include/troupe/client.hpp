@@ -1,6 +1,6 @@
 // The base of every generated client stub, the call that a stub's method returns, and its response.
 //
-//   auto reply = cart.get("ann").within(250ms).wait();        // anywhere but in an actor
+//   auto reply = cart.get("ann").timeout(250ms).wait();        // anywhere but in an actor
 //   auto reply = co_await cart.get(ctx, "ann");               // in a handler: deadline and trace go along
 //   cart.get("ann").then([](auto reply) { ... });             // in the actor's turn, or on the event loop
 #pragma once
@@ -57,7 +57,7 @@ class [[nodiscard]] response {
     if (!read) {
       call_error problem;
       problem.code = code::data_loss;
-      problem.text = read.error().text;
+      problem.message = read.error().message;
       call_->fail(std::move(problem));
     }
   }
@@ -105,7 +105,7 @@ class pending_call {
     if (call_) port_->withdraw(std::move(call_));
   }
   /// It has ended, or may go on without this.
-  void let_go() { call_ = nullptr; }
+  void detach() { call_ = nullptr; }
 
  private:
   router::call_ptr call_;
@@ -121,29 +121,29 @@ class [[nodiscard("a call is made by wait(), then() or co_await")]] call {
       : call_(std::move(what)), port_(std::move(port)) {}
 
   /// How long it may take in all, attempts included: up to 24 h. A handler's deadline still holds.
-  call&& within(duration limit)&& {
+  call&& timeout(duration limit)&& {
     unsent().traits.timeout = limit;
     return std::move(*this);
   }
   /// Only this node may answer.
-  call&& on(node_id node)&& {
+  call&& to_node(node_id node)&& {
     unsent().only = node;
     return std::move(*this);
   }
   /// How much it matters, whatever the IDL says.
-  call&& as(criticality value)&& {
+  call&& criticality(rpc::criticality value)&& {
     unsent().traits.criticality = value;
     return std::move(*this);
   }
   /// Travels to the handler as metadata; in place of what the client says of the same key.
-  call&& with(std::string key, std::string value)&& {
+  call&& metadata(std::string key, std::string value)&& {
     router::metadata& entries = unsent().metadata;
     router::set_metadata(entries, std::move(key), std::move(value));
     return std::move(*this);
   }
 
   /// Goes on with a trace that came from outside: see rpc::trace_context::parse.
-  call&& traced(const trace_context& parent)&& {
+  call&& parent_trace(const trace_context& parent)&& {
     unsent().trace = parent;
     return std::move(*this);
   }
@@ -189,7 +189,7 @@ class [[nodiscard("a call is made by wait(), then() or co_await")]] call {
 
   /// As `then`. Where the call is withdrawn, `next` gets CANCELLED, later.
   template <std::invocable<Response> Next>
-  [[nodiscard("the call is withdrawn when this is gone")]] pending_call begin(Next next)&& {
+  [[nodiscard("the call is withdrawn when this is gone")]] pending_call start(Next next)&& {
     require_unsent();
     pending_call made(call_, port_);
     std::move(*this).then(std::move(next));
@@ -249,9 +249,9 @@ class upload;
 template <class Results, class Sent>
 using upload_call = call<Results, upload<Results, Sent>>;
 template <class Results, class Item, class Sent>
-class exchange;
+class bidi_stream;
 template <class Results, class Item, class Sent>
-using exchange_call = call<Results, exchange<Results, Item, Sent>>;
+using bidi_call = call<Results, bidi_stream<Results, Item, Sent>>;
 
 namespace internal {
 /// Throws call_failed if waiting would block an actor or the event loop, or never end in a forked child.
@@ -289,7 +289,7 @@ class client_base {
     what->items = std::make_shared<router::incoming_stream>(port_, method.resume);
     return stream_call<Results, Item>(std::move(what), port_);
   }
-  /// Of a method that takes a stream: Response is an `upload` or an `exchange`.
+  /// Of a method that takes a stream: Response is an `upload` or a `bidi_stream`.
   template <class Params, class Results, class Response, class Build>
   call<Results, Response> start_sending(const interface_descriptor& interface,
                                         const method_descriptor& method, const context* ctx,

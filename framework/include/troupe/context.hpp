@@ -62,23 +62,23 @@ class context {
   /// Names the call in the whole cluster, the same in each of its attempts; `troupe explain` takes it.
   std::string call_id() const;
   /// The caller's name, for logs: "shop-1" for a node; "client:web", "operator:ann" or "anonymous" for a
-  /// client with a certificate or a gateway's caller. Base access decisions on `caller_shown`, which is
+  /// client with a certificate or a gateway's caller. Base access decisions on `peer_identity`, which is
   /// authenticated.
   const std::string& caller() const;
   /// The principal that was authorized for this call. For a call through a gateway it is the gateway's
   /// caller, whose kind may be "anonymous". Null if the caller is a node or client without a certificate.
-  const principal* caller_shown() const;
+  const principal* peer_identity() const;
   /// The name of the gateway node that forwarded this call; empty for a direct call.
   const std::string& forwarded_by() const;
   /// The principal that began the chain of calls: "spiffe://shop/client/ann" or "anonymous"; empty if there
   /// is none. Any node in the chain could have changed it, so use it for logs and not for access decisions.
-  std::string first_caller() const;
+  std::string origin_identity() const;
   trace_context trace() const;
   /// The services whose handlers wait for this call, as rpc/call_chain.hpp has it: "shop.Front shop.Cart".
-  std::string_view chain() const;
+  std::string_view call_chain() const;
   /// Since the outermost call of them was made. Of the requests that wait for a service, the oldest goes
   /// first.
-  duration age() const;
+  duration chain_age() const;
   /// The metadata value for `key`; empty where there is none.
   std::string_view metadata(std::string_view key) const;
 
@@ -88,7 +88,7 @@ class context {
 
   /// Answers with an error: `co_return ctx.fail(charge.error());`. The last one counts.
   void fail(code code, std::string_view text);
-  void fail(const error& problem) { fail(problem.code, problem.text); }
+  void fail(const error& problem) { fail(problem.code, problem.message); }
   /// Of a call that this handler made: advice not to retry goes up to its own caller. A template, so that
   /// `fail({code, text})` means the one above.
   template <std::same_as<call_error> Problem>
@@ -98,11 +98,11 @@ class context {
 
   /// Answers with an error, and with the word that nothing was done: the caller's router may go to another
   /// replica, also with a method that is not safe.
-  void refuse(code code, std::string_view text);
+  void reject(code code, std::string_view text);
 
   /// In an interceptor's `before_request`: these are the results, and the handler does not run.
   template <class Results>
-  void answer(typename Results::Reader results) {
+  void respond(typename Results::Reader results) {
     results_builder().setAs<Results>(results);
     skip_handler();
   }
@@ -128,8 +128,8 @@ class context {
   /// ends with the service. It must not use this context. What it throws is in the log.
   /// Of a virtual actor it is a later turn, unless that is deactivated before.
   void spawn(task<> what) const;
-  /// As virtual_actor::remind. In any other service it throws application_error.
-  void remind(std::string_view name, const schedule& when) const;
+  /// As virtual_actor::set_reminder. In any other service it throws application_error.
+  void set_reminder(std::string_view name, const schedule& when) const;
 
  private:
   friend struct internal::context_access;

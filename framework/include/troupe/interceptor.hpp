@@ -3,7 +3,7 @@
 //
 //   class tenancy final : public troupe::interceptor {
 //     troupe::result<void> before_call(troupe::intercepted_call& call) override {
-//       return call.add("tenant", here()), troupe::result<void>();
+//       return call.add_metadata("tenant", here()), troupe::result<void>();
 //     }
 //     void before_request(troupe::context& ctx, std::string_view) override {
 //       if (ctx.metadata("tenant").empty()) ctx.fail(troupe::code::unauthenticated, "no tenant is named");
@@ -32,7 +32,7 @@ class intercepted_call {
   /// In `before_call`: true if this call resumes a stream. It then starts with the previous call's metadata.
   bool resumes_stream() const { return what_.has_stream_started(); }
   /// Travels to the handler as metadata; in place of what the caller says of the same key.
-  void add(std::string key, std::string value) {
+  void add_metadata(std::string key, std::string value) {
     router::set_metadata(what_.metadata, std::move(key), std::move(value));
   }
 
@@ -52,8 +52,8 @@ class interceptor {
   /// On the event loop's thread, where nothing may block. `problem`: null where there is an answer.
   virtual void after_call(const intercepted_call&, const call_error* /*problem*/, duration /*took*/) {}
 
-  /// In the service's turn. `ctx.fail` or `ctx.answer` answers, and the handler does not run; after
-  /// `ctx.refuse` the caller tries another replica.
+  /// In the service's turn. `ctx.fail` or `ctx.respond` answers, and the handler does not run; after
+  /// `ctx.reject` the caller tries another replica.
   virtual void before_request(context&, std::string_view /*method*/) {}
   /// Of those that ran, or were answered in their place.
   virtual void after_request(context&, std::string_view /*method*/, duration /*took*/) {}

@@ -43,7 +43,7 @@ struct interface_descriptor {
   capnp::InterfaceSchema (*schema)() = nullptr;
   std::string_view policy;  // by which callers choose a replica, where nobody says otherwise; empty: theirs
   /// For each of `methods`, whether the class that serves it leaves it out (descriptor_of); empty: none.
-  std::span<const bool> left_out;
+  std::span<const bool> unimplemented_methods;
 
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {
     for (const auto& method : methods)
@@ -58,7 +58,7 @@ struct interface_descriptor {
   method_set implemented() const {
     std::vector<std::uint64_t> keys;
     for (std::size_t i = 0; i < methods.size(); ++i)
-      if (left_out.empty() || !left_out[i])
+      if (unimplemented_methods.empty() || !unimplemented_methods[i])
         keys.push_back(method_set::key_of({methods[i].interface_id, methods[i].ordinal}));
     return method_set::of(std::move(keys));
   }
@@ -68,11 +68,11 @@ struct interface_descriptor {
 /// without a generated base says that itself.
 template <class Service>
 const interface_descriptor& descriptor_of() {
-  if constexpr (requires { Service::template left_out_by<Service>(); }) {
-    static constexpr auto left_out = Service::template left_out_by<Service>();
+  if constexpr (requires { Service::template unimplemented_by<Service>(); }) {
+    static constexpr auto left_out = Service::template unimplemented_by<Service>();
     static const auto served = [] {
       auto made = Service::descriptor();
-      made.left_out = left_out;
+      made.unimplemented_methods = left_out;
       return made;
     }();
     return served;

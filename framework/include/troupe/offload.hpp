@@ -3,7 +3,7 @@
 //   const auto rows = co_await troupe::on_thread([](auto& db, int id) { return db->select(id); }, db_, 7);
 //   const auto digest = co_await troupe::on_pool(sha256, bytes);
 //
-//   troupe::completion<int> done;  // for a library that calls back
+//   troupe::oneshot<int> done;  // for a library that calls back
 //   fetch(url, [done](int status) { done.set(status); });
 //   const int status = co_await done;
 //
@@ -31,21 +31,21 @@ namespace troupe {
 /// A value that somebody else brings, from any thread. Made in a turn of the actor that awaits it, once;
 /// whoever brings the value has a copy. Any other use throws std::logic_error.
 template <class Value>
-class completion {
+class oneshot {
  public:
   /// `abandoned` is told, in a turn, where this ends without having given the value: to cancel what would
   /// bring it. What it throws is in the log.
-  explicit completion(std::function<void()> abandoned = {})
-      : home_(runtime::run_queue::require_current("a completion")),
+  explicit oneshot(std::function<void()> abandoned = {})
+      : home_(runtime::run_queue::require_current("a oneshot")),
         cell_(std::make_shared<internal::await_state<std::optional<Value>>>(std::nullopt)) {
     if (abandoned) farewell_ = std::make_unique<farewell>(std::move(abandoned), home_);
   }
   /// Without `abandoned`, which may hold who has the copy.
-  completion(const completion& other) : home_(other.home_), cell_(other.cell_) {}
-  completion(completion&&) noexcept = default;
-  completion& operator=(const completion&) = delete;
-  completion& operator=(completion&&) noexcept = default;
-  ~completion() = default;
+  oneshot(const oneshot& other) : home_(other.home_), cell_(other.cell_) {}
+  oneshot(oneshot&&) noexcept = default;
+  oneshot& operator=(const oneshot&) = delete;
+  oneshot& operator=(oneshot&&) noexcept = default;
+  ~oneshot() = default;
 
   /// The first one counts. Nothing happens where nobody waits any more.
   void set(Value value) const {
@@ -59,7 +59,7 @@ class completion {
 
   auto operator co_await() const {
     struct awaiter {
-      awaiter(const completion& of) : cell(of.cell_), unsaid(of.farewell_.get()) {}
+      awaiter(const oneshot& of) : cell(of.cell_), unsaid(of.farewell_.get()) {}
       awaiter(awaiter&&) = delete;
       ~awaiter() { cell->abandon(); }
       bool await_ready() const noexcept { return cell->value.has_value(); }
@@ -74,15 +74,15 @@ class completion {
     };
     require_valid();
     if (home_ != runtime::run_queue::current())
-      throw std::logic_error("a completion was awaited by another service than the one that created it");
+      throw std::logic_error("a oneshot was awaited by another service than the one that created it");
     if (!cell_->is_awaited() || cell_->is_suspended())
-      throw std::logic_error("a completion was awaited twice; await it once");
+      throw std::logic_error("a oneshot was awaited twice; await it once");
     return awaiter(*this);
   }
 
  private:
   void require_valid() const {
-    if (!cell_) throw std::logic_error("a completion was used after it was moved from; pass a copy instead");
+    if (!cell_) throw std::logic_error("a oneshot was used after it was moved from; pass a copy instead");
   }
 
   /// Told at its end, unless that was taken away before.
@@ -108,7 +108,7 @@ class completion {
 
 namespace internal {
 
-/// What `work` gives, or what it throws, as `completion` can carry it.
+/// What `work` gives, or what it throws, as `oneshot` can carry it.
 template <class Work>
 struct outcome_of {
   using value = std::invoke_result_t<Work&>;
@@ -157,7 +157,7 @@ auto bound(Work&& work, Arguments&&... arguments) {
 template <class Work, class Start>
 task<std::invoke_result_t<Work&>> elsewhere(Work work, Start start) {
   using outcome = outcome_of<Work>;
-  const completion<typename outcome::carried> done;
+  const oneshot<typename outcome::carried> done;
   const auto shared = std::make_shared<Work>(std::move(work));
   start([done, shared] { done.set(outcome::run(*shared)); });
   co_return outcome::take(co_await done);
@@ -166,16 +166,16 @@ task<std::invoke_result_t<Work&>> elsewhere(Work work, Start start) {
 inline void start_blocking(std::function<void()> job) {
   if (const auto queued = runtime::run_queue::current()->run_blocking(std::move(job)); !queued)
     throw application_error(queued.error().code,
-                            "on_thread cannot take more work (server.blocking_threads_max, "
-                            "server.blocking_queue_max): " +
-                                queued.error().text);
+                            "on_thread cannot take more work (server.max_blocking_threads, "
+                            "server.max_blocking_queue_size): " +
+                                queued.error().message);
 }
 
 }  // namespace internal
 
 /// Runs `work(arguments...)`, with copies of the arguments, on the node's pool for blocking work, and
-/// rethrows its exceptions here. If all `server.blocking_threads_max` threads are busy, the job waits in a
-/// queue of `server.blocking_queue_max` jobs. If that is full, awaiting throws application_error with
+/// rethrows its exceptions here. If all `server.max_blocking_threads` threads are busy, the job waits in a
+/// queue of `server.max_blocking_queue_size` jobs. If that is full, awaiting throws application_error with
 /// RESOURCE_EXHAUSTED. A stopping node waits for running jobs and discards queued ones. Only in a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {

@@ -30,7 +30,7 @@ class service {
 /// Refuses with UNIMPLEMENTED: what a generated method does until it is overridden. Another replica may have
 /// it.
 inline task<> unimplemented(context& ctx, std::string_view what) {
-  ctx.refuse(code::unimplemented, std::string(what) + " is not implemented");
+  ctx.reject(code::unimplemented, std::string(what) + " is not implemented");
   co_return;
 }
 

@@ -34,7 +34,7 @@ class source {
       stream_item<Item> await_resume() {
         if (auto next = message()) return stream_item<Item>(std::move(next));
         if (const auto* const problem = stream_->problem())
-          throw application_error(problem->code, problem->text);
+          throw application_error(problem->code, problem->message);
         return {};
       }
     };

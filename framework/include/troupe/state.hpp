@@ -37,7 +37,7 @@ class state {
   ///
   /// It throws, too, where the store fails or another owner has saved. Whether or not that is caught, the
   /// actor ends with this turn, and its caller hears that nobody knows how far the call came: it is repeated
-  /// where its safety allows.
+  /// where its idempotency allows.
   template <std::invocable<typename Struct::Builder> Change>
   task<> save(Change&& change) {
     static_assert(internal::survives_await<Change>,

@@ -48,7 +48,7 @@ class [[nodiscard]] stream_item {
     if (read) return;
     call_error problem;
     problem.code = code::data_loss;
-    problem.text = read.error().text;
+    problem.message = read.error().message;
     throw call_failed(std::move(problem));
   }
 
@@ -157,7 +157,7 @@ inline constexpr int items_a_turn = 100;
 inline call_error thrown_by(const char* callback) {
   call_error problem;
   problem.code = code::internal;
-  problem.text = std::string(callback) + " " + threw();
+  problem.message = std::string(callback) + " " + threw();
   return problem;
 }
 
@@ -185,7 +185,7 @@ class item_pump : public std::enable_shared_from_this<item_pump<Response, Each, 
         const typename Response::item item(std::move(message));
         each_(*item);
       } catch (const call_failed& broke) {
-        return ended_(&broke.problem());
+        return ended_(&broke.error());
       } catch (...) {
         const auto problem = thrown_by("the reader");
         return ended_(&problem);

@@ -21,7 +21,7 @@
 #include <troupe/client.hpp>
 #include <troupe/router/call_error.hpp>
 #include <troupe/when_all.hpp>
-#include <troupe/when_any.hpp>
+#include <troupe/when_quorum.hpp>
 
 // Services: tasks, the context of a request, how a service is hosted.
 #include <troupe/application_error.hpp>

@@ -179,7 +179,8 @@ class outgoing_stream : public internal::item_sender<outgoing_stream<Item>, Item
 
   void require_open() const {
     if (!by_) internal::throw_moved_from("a stream");
-    if (has_ended_) throw std::logic_error("a stream was used after finish() or end(); start a new call");
+    if (has_ended_)
+      throw std::logic_error("a stream was used after finish() or close_send(); start a new call");
   }
   void end_items() {
     if (by_ && !std::exchange(has_ended_, true) && !by_->is_over()) by_->end();
@@ -241,7 +242,7 @@ class [[nodiscard]] upload : public outgoing_stream<Sent> {
           answered(std::move(answer));
         });
       auto failed = router::outgoing_call::make();
-      failed->fail(self->call_->failure(thrown->code, thrown->text));
+      failed->fail(self->call_->failure(thrown->code, thrown->message));
       answered(response<Results>(std::move(failed)));
     };
     using feeder = internal::item_feeder<Sent, Next, decltype(ended)>;
@@ -255,13 +256,13 @@ class [[nodiscard]] upload : public outgoing_stream<Sent> {
 
 /// Both ways at once: what comes is read as from any stream of results.
 template <class Results, class Item, class Sent>
-class [[nodiscard]] exchange : public stream_response<Results, Item>, public outgoing_stream<Sent> {
+class [[nodiscard]] bidi_stream : public stream_response<Results, Item>, public outgoing_stream<Sent> {
  public:
-  explicit exchange(const router::call_ptr& call)
+  explicit bidi_stream(const router::call_ptr& call)
       : stream_response<Results, Item>(call), outgoing_stream<Sent>(call->items->sends) {}
 
   /// There are no more items from here. What the service sends goes on.
-  void end() { this->end_items(); }
+  void close_send() { this->end_items(); }
 };
 
 }  // namespace troupe

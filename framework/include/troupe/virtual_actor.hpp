@@ -26,12 +26,12 @@ class activation;
 class virtual_actor : public service {
  public:
   /// Before its first call, which fails with what this throws.
-  virtual task<> activated() { co_return; }
+  virtual task<> on_activate() { co_return; }
   /// It is idle, or moves; it may save. Not where its node dies, or it has lost its key: do not count on it.
-  virtual task<> deactivated() { co_return; }
-  virtual task<> timer_fired(const std::string& /*name*/) { co_return; }
+  virtual task<> on_deactivate() { co_return; }
+  virtual task<> on_timer(const std::string& /*name*/) { co_return; }
   /// At least once: again where it throws, or its node dies before it has ended.
-  virtual task<> reminded(const std::string& /*name*/) { co_return; }
+  virtual task<> on_reminder(const std::string& /*name*/) { co_return; }
 
  protected:
   // In a turn, else application_error is thrown. Each replaces the one of its name.
@@ -41,8 +41,8 @@ class virtual_actor : public service {
   void cancel_timer(std::string_view name) { home().set_timer(name, std::nullopt); }
   /// Outlives this object and its node: the key's owner fires it, by its wall clock. Committed with the
   /// turn's next save, or else at its end, unless it throws. Only of an actor with a state. In
-  /// `activated` it replaces none, which would be put off again and again.
-  void remind(std::string_view name, const schedule& when) { home().set_reminder(name, when); }
+  /// `on_activate` it replaces none, which would be put off again and again.
+  void set_reminder(std::string_view name, const schedule& when) { home().set_reminder(name, when); }
   void cancel_reminder(std::string_view name) { home().set_reminder(name, std::nullopt); }
 
  private:
@@ -51,7 +51,7 @@ class virtual_actor : public service {
   activation_context& home() const {
     if (home_ != nullptr) return *home_;
     throw application_error(code::failed_precondition,
-                            "a constructor cannot set timers or reminders: do it in activated()");
+                            "a constructor cannot set timers or reminders: do it in on_activate()");
   }
 
   activation_context* home_ = nullptr;

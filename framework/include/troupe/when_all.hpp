@@ -7,7 +7,7 @@
 //   auto [stock, price] = co_await when_all(inventory.stock(ctx, item), prices.price(ctx, item));
 //
 // Every call is made before the first is waited for, and each has its own answer or its own problem: one
-// that fails does not end the others. It takes as long as the slowest; `within` bounds that.
+// that fails does not end the others. It takes as long as the slowest; `timeout` bounds that.
 #pragma once
 
 #include <cstddef>

@@ -39,7 +39,7 @@ task<virtual_actors::whereabouts> locate_actor(managed_node& of, capnp::Text::Re
     return locate(there, *interface, key);
   };
   auto found = co_await ask_activation_manager(of, service, question);
-  if (!found) throw application_error(found.error().code, found.error().text);
+  if (!found) throw application_error(found.error().code, found.error().message);
   co_return std::move(*found);
 }
 
@@ -64,18 +64,18 @@ void admin_service::write_totals(admin::ServiceInfo::Builder of) const {
   to.setShards(from.shards);
   to.setActivations(from.activations);
   to.setSaves(from.saves);
-  to.setStaleSaves(from.stale_saves);
+  to.setSaveConflicts(from.save_conflicts);
   to.setFailedSaves(from.failed_saves);
   to.setReminders(from.reminders);
-  to.setHandedOver(from.handed_over);
+  to.setHandoffs(from.handoffs);
   to.setRedirected(from.redirected);
-  to.setTrouble(from.trouble);
+  to.setError(from.trouble);
 }
 
 task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) {
   audit(ctx, "actors");
   const std::function question = [interface = of_.interface_of(wire::view_of(params.getService())),
-                                  most = params.getMost()](activation_manager& there) {
+                                  most = params.getLimit()](activation_manager& there) {
     return collect_activation_stats(there, *interface, most);
   };
   const auto found = co_await ask_activation_manager(of_, params.getService(), question);
@@ -83,20 +83,20 @@ task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsRe
   write_actors(results.initLargest(static_cast<capnp::uint>(found.largest.size())), found.largest);
 }
 
-task<> admin_service::where(context&, WhereParams::Reader params, WhereResults::Builder results) {
+task<> admin_service::locate(context&, LocateParams::Reader params, LocateResults::Builder results) {
   const auto found = co_await locate_actor(of_, params.getService(), params.getKey());
   const auto age_of = [](std::uint64_t wall) {
     return to_micros(runtime::wall_age(std::chrono::microseconds(wall)));
   };
   auto to = results.initActor();
   to.setShard(found.shard);
-  to.setTrouble(of_.find_virtual_actors(wire::view_of(params.getService()))->counted().trouble);
+  to.setError(of_.find_virtual_actors(wire::view_of(params.getService()))->counted().trouble);
   to.setOwner(found.owner);
-  to.setFormer(found.former);
+  to.setPreviousOwner(found.former);
   to.setSinceMicros(age_of(found.since));
   to.setLive(found.is_live);
   to.setBusyMicros(to_micros(found.busy));
-  to.setWaiting(static_cast<std::uint32_t>(found.waiting));
+  to.setQueuedCalls(static_cast<std::uint32_t>(found.waiting));
   to.setVersion(found.version);
   to.setBytes(found.saved->bytes().size());
   to.setSavedAgoMicros(age_of(found.saved->get().getSavedAt()));

@@ -28,14 +28,14 @@ class call_recorder final : public server::request_observer {
                 std::size_t pool_threads)
       : interface_(std::move(of)),
         method_(wire::text_of(wanted.getMethod())),
-        one_in_(std::max(wanted.getOneIn(), 1u)),
+        one_in_(std::max(wanted.getSampleOneIn(), 1u)),
         pool_threads_(pool_threads) {}
 
   void note(server::incoming_request& one, std::string_view service, code how) override {
     if (service != interface_.service() || !is_in_sample(one)) return;
     const auto* const method = interface_.find(one.method().interface_id, one.method().ordinal);
-    if (method == nullptr || method->item || method->sent) return;
-    if (!method_.empty() && method->facts.name != method_) return;
+    if (method == nullptr || method->result_item_type || method->param_item_type) return;
+    if (!method_.empty() && method->info.name != method_) return;
     auto made = kept_bytes_ < kept_bytes_max ? copy_of(one, *method, how) : nullptr;
     if (!made) return void(++missed_);
     kept_bytes_ += wire::frame_bytes(*made);
@@ -69,7 +69,7 @@ class call_recorder final : public server::request_observer {
     return !failure || failure->how == wire::ending::executed;  // else its handler has sent it elsewhere
   }
 
-  std::size_t workers_of(const hosting& how) const {
+  std::size_t workers_of(const service_config& how) const {
     if (how.runs_on == placement::event_loop) return 1;
     return how.runs_on == placement::pool ? std::min<std::size_t>(how.instances, pool_threads_)
                                           : how.instances;
@@ -87,13 +87,13 @@ class call_recorder final : public server::request_observer {
     const auto nanos = [](duration time) { return static_cast<std::uint64_t>(std::max(time, 0ns).count()); };
     to.setCaller(caller_tag(one.caller()));
     to.setCall(one.call().value);
-    to.setInterfaceId(method.facts.interface_id);
-    to.setOrdinal(method.facts.ordinal);
+    to.setInterfaceId(method.info.interface_id);
+    to.setOrdinal(method.info.ordinal);
     to.setCode(static_cast<std::uint16_t>(how));
     to.setArrivedNanos(nanos(one.arrived() - began_));
-    to.setAllowedNanos(nanos(one.allowed()));
-    to.setWorkedNanos(nanos(one.spent().worked));
-    to.setAwaitedNanos(nanos(one.spent().awaited));
+    to.setTimeoutNanos(nanos(one.allowed()));
+    to.setExecutionNanos(nanos(one.spent().worked));
+    to.setSuspendedNanos(nanos(one.spent().awaited));
     to.setWorkers(static_cast<std::uint16_t>(workers_of(one.notes.service->spec.how)));
     return made;
   }
@@ -114,7 +114,7 @@ task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordRe
                              sink<admin::RecordedItem> items) {
   constexpr duration sends_every = 10ms;
   audit(ctx, "record");
-  if (of_.options.trust.recording == call_recording::refused)
+  if (!of_.options.trust.allow_recording)
     co_return ctx.fail(code::failed_precondition,
                        "node " + of_.shared->name +
                            " does not allow recording: start it with --allow-recording true, or say "

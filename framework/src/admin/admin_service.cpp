@@ -23,7 +23,7 @@ namespace {
 
 using wire::text_of;
 
-constexpr std::uint32_t calls_max = 1000;  // in one answer
+constexpr std::uint32_t max_calls = 1000;  // in one answer
 constexpr auto looks_again_after = std::chrono::milliseconds(100);
 
 duration fault_delay(std::uint64_t micros) {
@@ -36,7 +36,7 @@ void admin_service::audit(context& ctx, std::string_view method) const {
   // This service runs on the event loop, so it may look at the connection.
   const auto* const from = internal::context_access::request(ctx).notes.from;
   const auto* const link = from != nullptr ? from->connection : nullptr;
-  const auto* const authorized = ctx.caller_shown();
+  const auto* const authorized = ctx.peer_identity();
   // A log level above info must not hide who changed a node.
   const auto log = of_.shared->log->clone(of_.shared->log->name());
   if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
@@ -57,7 +57,7 @@ task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder re
   to.setCluster(of_.shared->cluster);
   to.setAddress(to_string(of_.shared->address));
   to.setPid(static_cast<std::uint32_t>(::getpid()));
-  to.setUpMicros(to_micros(runtime::now() - of_.started()));
+  to.setUptimeMicros(to_micros(runtime::now() - of_.started()));
   to.setVersion(TROUPE_VERSION);
   to.setZone(of_.shared->zone);
   co_return;
@@ -74,7 +74,7 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
   for (const auto& [address, why] : known.seeds_failed) {
     auto to = seeds[place++];
     to.setAddress(to_string(address));
-    to.setProblem(why.text);
+    to.setError(why.message);
   }
 }
 
@@ -107,8 +107,10 @@ task<> admin_service::explain(context& ctx, ExplainParams::Reader params, Explai
   std::optional<std::uint64_t> key;
   if (params.getKeyed()) key = params.getKey();
   auto asked = ask<result<router::router_actor::service_view>>(
-      [this, method, key, service = text_of(params.getService()), declared = text_of(params.getDeclared())](
-          auto take) { of_.router().explain(service, method, key, declared, std::move(take)); });
+      [this, method, key, service = text_of(params.getService()),
+       declared = text_of(params.getDeclaredPolicy())](auto take) {
+        of_.router().explain(service, method, key, declared, std::move(take));
+      });
   const auto told = co_await asked;
   if (!told) co_return ctx.fail(told.error());
   write_explanation(results.initExplanation(), *told, runtime::now());
@@ -124,10 +126,10 @@ task<> admin_service::explainCall(context& ctx, ExplainCallParams::Reader params
 }
 
 task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::Builder results) {
-  if (params.getTaps())
+  if (params.getTap())
     of_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
-                           std::chrono::microseconds(params.getSlowerMicros())});
-  const auto choose = [service = text_of(params.getService()), most = std::min(params.getMost(), calls_max)](
+                           std::chrono::microseconds(params.getMinDurationMicros())});
+  const auto choose = [service = text_of(params.getService()), most = std::min(params.getLimit(), max_calls)](
                           const router::recent_calls& all) { return all.list(service, most); };
   auto asked = ask<std::vector<router::recent_call>>(
       [this, choose](auto take) { of_.router().recall(choose, std::move(take)); });
@@ -139,13 +141,13 @@ task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResul
   const auto id = text_of(params.getId());
   const auto which = rpc::trace_context::parse_id(id);
   if (!which) co_return ctx.fail(code::invalid_argument, "'" + id + "' is no trace's id: 32 hex digits");
-  const auto choose = [which](const router::recent_calls& all) { return all.of_trace(*which); };
+  const auto choose = [which](const router::recent_calls& all) { return all.find_by_trace(*which); };
   auto asked = ask<std::vector<router::recent_call>>(
       [this, choose](auto take) { of_.router().recall(choose, std::move(take)); });
   const auto told = co_await asked;
   write_calls(results.initCalls(static_cast<capnp::uint>(told.size())), told);
   const auto lines = of_.lines_of_calls->of_trace(*which);
-  auto written = results.initLines(static_cast<capnp::uint>(lines.size()));
+  auto written = results.initLogLines(static_cast<capnp::uint>(lines.size()));
   for (capnp::uint i = 0; i < written.size(); ++i) write_line(written[i], lines[i]);
 }
 
@@ -179,7 +181,7 @@ task<> admin_service::watch(context& ctx, WatchParams::Reader, WatchResults::Bui
     for (const auto& each : told.events) {
       co_await events.send([&](admin::MemberEvent::Builder to) { write_event(to, each, runtime::now()); });
       // A drain waits for what is under way, and this would last for ever.
-      if (each.subject.self == of_.shared->self && each.subject.mode == membership::mode::draining) co_return;
+      if (each.subject.id == of_.shared->self && each.subject.mode == membership::mode::draining) co_return;
     }
     last = told.last;
     co_await ctx.sleep(looks_again_after * (1 + streams.use_count() / streams_at_full_rate));
@@ -196,17 +198,17 @@ task<> admin_service::join(context& ctx, JoinParams::Reader params, JoinResults:
   of_.gossip().join(std::move(seeds));
 }
 
-task<> admin_service::keys(context&, KeysParams::Reader, KeysResults::Builder results) {
+task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::Builder results) {
   const auto told = co_await ask<membership::keyring_manager::report>(
       [this](auto take) { of_.gossip().inspect_keys(std::move(take)); });
-  results.setSealed(!told.keys.empty());
-  results.setKept(told.kept);
-  results.setProblem(told.problem);
+  results.setEncrypted(!told.keys.empty());
+  results.setFile(told.kept);
+  results.setError(told.problem);
   auto list = results.initKeys(static_cast<capnp::uint>(told.keys.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
     const auto& from = told.keys[i];
     list[i].setId(security::to_string(from.id));
-    list[i].setStanding(std::string(security::to_string(from.standing)));
+    list[i].setState(std::string(security::to_string(from.standing)));
     list[i].setPrimary(told.primary == from.id);
     list[i].setRetiredAt(from.retired_at);
   }
@@ -220,27 +222,27 @@ task<> admin_service::mayCall(context& ctx, MayCallParams::Reader params, MayCal
     co_return ctx.fail(code::not_found, "node " + of_.shared->name + " does not serve " + asked);
   for (const auto& method : interface->methods) {
     if (method.name != wanted) continue;
-    const auto [allowed, reason] = of_.explain_access(text_of(params.getWho()), asked, method);
+    const auto [allowed, reason] = of_.explain_access(text_of(params.getPrincipal()), asked, method);
     results.setAllowed(allowed);
-    results.setWhy(reason);
+    results.setReason(reason);
     co_return;
   }
   ctx.fail(code::not_found, asked + " has no method '" + wanted + "'");
 }
 
-task<> admin_service::orderKeys(context& ctx, OrderKeysParams::Reader params,
-                                OrderKeysResults::Builder results) {
-  audit(ctx, "orderKeys");
-  const auto order = params.getOrder();
+task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader params,
+                                    UpdateKeyringResults::Builder results) {
+  audit(ctx, "updateKeyring");
+  const auto order = params.getCommand();
   const auto* const first = reinterpret_cast<const std::byte*>(order.begin());
   auto asked = ask<result<std::string>>([this, bytes = std::vector<std::byte>(first, first + order.size())](
                                             auto take) { of_.gossip().order_keys(bytes, std::move(take)); });
   const auto done = co_await asked;
   if (!done) co_return ctx.fail(done.error());
-  results.setDone(*done);
+  results.setMessage(*done);
 }
 
-task<> admin_service::links(context&, LinksParams::Reader, LinksResults::Builder results) {
+task<> admin_service::connections(context&, ConnectionsParams::Reader, ConnectionsResults::Builder results) {
   const auto in = co_await ask<server::server_actor::report>(
       [this](auto take) { of_.server().inspect(std::move(take)); });
   const auto out = co_await ask<router::router_actor::report>(
@@ -253,7 +255,7 @@ task<> admin_service::links(context&, LinksParams::Reader, LinksResults::Builder
 
 bool admin_service::may_fault(context& ctx, const char* method) {
   audit(ctx, method);
-  if (of_.options.faults == fault_injection::allowed) return true;
+  if (of_.options.allow_faults) return true;
   ctx.fail(code::failed_precondition,
            "node " + of_.shared->name + " does not allow faults: start it with --allow-faults true");
   return false;
@@ -261,13 +263,13 @@ bool admin_service::may_fault(context& ctx, const char* method) {
 
 task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResults::Builder) {
   if (!may_fault(ctx, "fault")) co_return;
-  if (params.getFailPercent() + params.getRefusePercent() > 100)
-    co_return ctx.fail(code::invalid_argument, "failPercent and refusePercent are 0 to 100 together");
+  if (params.getFailPercent() + params.getRejectPercent() > 100)
+    co_return ctx.fail(code::invalid_argument, "failPercent and rejectPercent are 0 to 100 together");
   if (text_of(params.getService()) == descriptor().service)
     co_return ctx.fail(code::invalid_argument,
                        "a fault of " + text_of(params.getService()) + " could not be told to end again");
   const admission::injected_fault fault{.delay = fault_delay(params.getDelayMicros()),
-                                        .refuse_percent = params.getRefusePercent(),
+                                        .refuse_percent = params.getRejectPercent(),
                                         .fail_percent = params.getFailPercent()};
   auto asked = ask<result<void>>([this, fault, service = text_of(params.getService())](auto take) {
     of_.server().set_fault(service, fault, std::move(take));
@@ -276,13 +278,13 @@ task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResul
   if (!applied) ctx.fail(applied.error());
 }
 
-task<> admin_service::faultLinks(context& ctx, FaultLinksParams::Reader params,
-                                 FaultLinksResults::Builder results) {
-  if (!may_fault(ctx, "faultLinks")) co_return;
+task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader params,
+                                   NetworkFaultResults::Builder results) {
+  if (!may_fault(ctx, "networkFault")) co_return;
   const auto names = text_of(params.getFrom());
-  const net::link_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
+  const net::network_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
   auto& loop = of_.shared->engine.loop();
-  if (fault == net::link_fault{}) co_return loop.post([&loop, names] { loop.faults().end(names); });
+  if (fault == net::network_fault{}) co_return loop.post([&loop, names] { loop.faults().end(names); });
   auto seen = co_await ask<membership::gossip_actor::report>(
       [this](auto take) { of_.gossip().inspect(std::move(take)); });
   std::erase_if(seen.members, [&](const auto& each) {
@@ -300,7 +302,7 @@ task<> admin_service::faultLinks(context& ctx, FaultLinksParams::Reader params,
 
 task<> admin_service::drain(context& ctx, DrainParams::Reader params, DrainResults::Builder) {
   audit(ctx, "drain");
-  of_.ask_to_stop(ctx.caller() + " asked for it: " + text_of(params.getWhy()));
+  of_.ask_to_stop(ctx.caller() + " asked for it: " + text_of(params.getReason()));
   co_return;
 }
 

@@ -20,10 +20,11 @@ class admin_service final : public admin::AdminService {
   task<> services(context& ctx, ServicesParams::Reader params, ServicesResults::Builder results) override;
   task<> describe(context& ctx, DescribeParams::Reader params, DescribeResults::Builder results) override;
   task<> explain(context& ctx, ExplainParams::Reader params, ExplainResults::Builder results) override;
-  task<> links(context& ctx, LinksParams::Reader params, LinksResults::Builder results) override;
+  task<> connections(context& ctx, ConnectionsParams::Reader params,
+                     ConnectionsResults::Builder results) override;
   task<> fault(context& ctx, FaultParams::Reader params, FaultResults::Builder results) override;
-  task<> faultLinks(context& ctx, FaultLinksParams::Reader params,
-                    FaultLinksResults::Builder results) override;
+  task<> networkFault(context& ctx, NetworkFaultParams::Reader params,
+                      NetworkFaultResults::Builder results) override;
   task<> drain(context& ctx, DrainParams::Reader params, DrainResults::Builder results) override;
   task<> policy(context& ctx, PolicyParams::Reader params, PolicyResults::Builder results) override;
   task<> explainCall(context& ctx, ExplainCallParams::Reader params,
@@ -33,14 +34,15 @@ class admin_service final : public admin::AdminService {
   task<> events(context& ctx, EventsParams::Reader params, EventsResults::Builder results) override;
   task<> watch(context& ctx, WatchParams::Reader params, WatchResults::Builder results,
                sink<admin::MemberEvent> events) override;
-  task<> keys(context& ctx, KeysParams::Reader params, KeysResults::Builder results) override;
-  task<> orderKeys(context& ctx, OrderKeysParams::Reader params, OrderKeysResults::Builder results) override;
+  task<> keyring(context& ctx, KeyringParams::Reader params, KeyringResults::Builder results) override;
+  task<> updateKeyring(context& ctx, UpdateKeyringParams::Reader params,
+                       UpdateKeyringResults::Builder results) override;
   task<> join(context& ctx, JoinParams::Reader params, JoinResults::Builder results) override;
   task<> mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) override;
 
   // Of virtual actors (admin_actors.cpp)
   task<> actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) override;
-  task<> where(context& ctx, WhereParams::Reader params, WhereResults::Builder results) override;
+  task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
 
   // admin_recording.cpp

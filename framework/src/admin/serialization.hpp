@@ -16,12 +16,12 @@ namespace troupe {
 /// `known`: all members, which the accuser and the observers are among.
 void write_member(admin::Member::Builder to, const membership::member& from,
                   const std::vector<membership::member>& known, time_point now);
-void write_line(admin::CallLine::Builder to, const call_line& from);
+void write_line(admin::LogLine::Builder to, const call_line& from);
 void write_event(admin::MemberEvent::Builder to, const membership::past_event& from, time_point now);
 /// `offers`: what the service is; null where that is not known.
 void write_service(admin::ServiceInfo::Builder to, const server::service_report& from,
                    const interface_descriptor* offers);
-void write_links(admin::Admin::LinksResults::Builder results, const server::server_actor::report& in,
+void write_links(admin::Admin::ConnectionsResults::Builder results, const server::server_actor::report& in,
                  const router::router_actor::report& out, const membership::gossip_actor::report& gossip);
 void write_explanation(admin::Explanation::Builder to, const router::router_actor::service_view& from,
                        time_point now);

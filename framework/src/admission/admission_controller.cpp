@@ -14,7 +14,7 @@ admission_decision admission_controller::admit_within_limits(service_admission& 
                                                              const arriving_request& request) {
   // Rejecting a reentrant request would also fail the admitted request that waits for it.
   const auto limit =
-      request.is_reentrant ? 2 * service.options_.in_flight_max : service.limit(request.criticality);
+      request.is_reentrant ? 2 * service.options_.max_in_flight : service.limit(request.criticality);
   if (service.in_flight() >= limit)
     return reject({reject_reason::in_flight_limit, service.in_flight(), limit, request.criticality});
   if (request_bytes_ + request.bytes > request_bytes_max_)

@@ -33,9 +33,9 @@ struct arriving_request {
 
 class admission_controller {
  public:
-  /// `request_bytes_max` limits the total size of the requests in flight. `seed` is for injected faults.
-  admission_controller(std::size_t request_bytes_max, std::uint64_t seed)
-      : request_bytes_max_(request_bytes_max), random_(seed) {}
+  /// `max_request_bytes` limits the total size of the requests in flight. `seed` is for injected faults.
+  admission_controller(std::size_t max_request_bytes, std::uint64_t seed)
+      : request_bytes_max_(max_request_bytes), random_(seed) {}
 
   /// `started()` returns a service_time_estimator::begun. It is called only if needed, because it may take a
   /// lock.
@@ -44,7 +44,7 @@ class admission_controller {
     if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
     if (request.bounce_at > 0 && service.in_flight() >= request.bounce_at &&
         service.should_bounce(request.bounce_at, std::forward<Started>(started)())) {
-      ++service.counters_.bounced;
+      ++service.counters_.redirected;
       return {.action = admission_decision::kind::bounce};
     }
     return admit_within_limits(service, request);

@@ -26,14 +26,14 @@ std::string describe_overload(const rejection& rejected) {
   switch (rejected.reason) {
     case reject_reason::in_flight_limit:
       return "the limit for " + std::string(rpc::to_string(rejected.criticality)) + " requests is " +
-             std::to_string(rejected.limit) + " in flight; raise hosting.in_flight_max or add replicas";
+             std::to_string(rejected.limit) + " in flight; raise hosting.max_in_flight or add replicas";
     case reject_reason::memory_limit:
       return "requests in flight take " + format_bytes(rejected.count) + " of " +
-             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.request_bytes_max";
+             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.max_request_bytes";
     case reject_reason::peer_memory_limit:
       return "the node already holds " + format_bytes(rejected.count) +
              " of this caller's requests and open streams; make fewer calls at once, or raise "
-             "server.peer_bytes_max (" +
+             "server.max_peer_bytes (" +
              format_bytes(rejected.limit) + ")";
     case reject_reason::queue_size_limit:
       return "the queue is limited to " + std::to_string(rejected.limit) +

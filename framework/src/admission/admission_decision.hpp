@@ -49,8 +49,8 @@ constexpr rpc::load_flag load_flag_for(reject_reason reason) {
 }
 /// The advice that goes with a rejection because of load. If a retry is rejected too, the other replicas are
 /// probably just as busy.
-constexpr rpc::advice retry_advice_for(rpc::attempt_kind attempt) {
-  return attempt == rpc::attempt_kind::first ? rpc::advice::may_retry : rpc::advice::do_not_retry;
+constexpr rpc::retry_advice retry_advice_for(rpc::attempt_kind attempt) {
+  return attempt == rpc::attempt_kind::first ? rpc::retry_advice::may_retry : rpc::retry_advice::do_not_retry;
 }
 
 /// A reason, and the figures that led to it. Figures that do not apply to the reason are 0.
@@ -95,7 +95,7 @@ enum class request_outcome : std::uint8_t {
 /// Totals of one service since it started.
 struct admission_counters {
   std::uint64_t requests = 0;  // admitted
-  std::uint64_t bounced = 0;
+  std::uint64_t redirected = 0;
   std::uint64_t expired = 0;
   std::uint64_t failed = 0;
   struct rejections {

@@ -189,7 +189,7 @@ void request_queue::set_order(entry& request) const {
   if (state_ != state::shedding) return;
   if (options_.priority_shedding) {
     const auto rank =
-        request.is_reentrant ? rpc::criticalities : static_cast<std::size_t>(request.criticality);
+        request.is_reentrant ? rpc::criticality_count : static_cast<std::size_t>(request.criticality);
     request.tier = static_cast<std::uint8_t>(2 * rank);
     // A high level moves a whole call chain forward. No request gains or loses more than the margin against
     // the average one, so a steady load that has the margin to spare still meets its deadlines.

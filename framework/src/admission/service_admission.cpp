@@ -6,9 +6,9 @@
 namespace troupe::admission {
 
 std::uint32_t service_admission::limit(rpc::criticality criticality) const {
-  if (!options_.priority_shedding) return options_.in_flight_max;
-  constexpr std::array<std::uint64_t, rpc::criticalities> percent = {70, 90, 100};
-  const auto hundredths = options_.in_flight_max * percent[static_cast<std::size_t>(criticality)];
+  if (!options_.priority_shedding) return options_.max_in_flight;
+  constexpr std::array<std::uint64_t, rpc::criticality_count> percent = {70, 90, 100};
+  const auto hundredths = options_.max_in_flight * percent[static_cast<std::size_t>(criticality)];
   return static_cast<std::uint32_t>((hundredths + 99) / 100);
 }
 
@@ -19,7 +19,7 @@ bool service_admission::should_bounce(std::uint32_t threshold,
 }
 
 bool service_admission::mark_overdue() {
-  if (overdue_ >= options_.in_flight_max) return false;
+  if (overdue_ >= options_.max_in_flight) return false;
   --in_flight_;
   ++overdue_;
   return true;
@@ -42,7 +42,7 @@ rpc::load_report service_admission::report(const service_time_estimator::reading
           .suspended = suspended_in_flight(times.suspended),
           .yours = from_caller,
           .workers = options_.workers,
-          .limit = options_.in_flight_max,
+          .limit = options_.max_in_flight,
           .queue_delay = times.queue_delay,
           .service_time = times.service_time,
           .service_age = times.service_age,

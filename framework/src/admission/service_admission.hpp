@@ -25,7 +25,7 @@ class service_admission {
   std::uint32_t overdue() const { return overdue_; }
 
   /// The in-flight limit for requests of this criticality; at least 1. With priority shedding, normal
-  /// requests may use 90% of in_flight_max and sheddable ones 70%, which keeps room for more critical ones.
+  /// requests may use 90% of max_in_flight and sheddable ones 70%, which keeps room for more critical ones.
   std::uint32_t limit(rpc::criticality criticality) const;
   /// Whether a request that tolerates fewer than `threshold` others goes back to its caller. Suspended
   /// requests do not count, and no request goes back unless some are waiting to start.
@@ -34,7 +34,7 @@ class service_admission {
   /// An admitted request that has not started waits outside the service. It is not in flight until `resume`.
   void defer() { --in_flight_; }
   void resume() { ++in_flight_; }
-  /// Moves one request from in flight to overdue. Returns false if in_flight_max are overdue already.
+  /// Moves one request from in flight to overdue. Returns false if max_in_flight are overdue already.
   bool mark_overdue();
 
   /// `from_caller` is the number of requests in flight from the caller that receives the report.

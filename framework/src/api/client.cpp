@@ -41,7 +41,7 @@ void internal::refuse_to_block(const router::channel& port, const char* instead)
   if (!in_actor && port.is_in_this_process()) return;
   call_error problem;
   problem.code = code::failed_precondition;
-  problem.text =
+  problem.message =
       in_actor ? "wait() would block an actor's thread" : "this stream belongs to the parent process";
   problem.hint = in_actor ? instead : "create a node after fork()";
   throw call_failed(std::move(problem));
@@ -55,14 +55,14 @@ void prolong_chain(router::outgoing_call& made, const server::incoming_request& 
   made.envelope().set_level(above.assigned_level());
   made.chain_began = above.chain_began();
   const bool comes_back = rpc::is_in_chain(made.service, chain);
-  made.comes_back = comes_back && made.traits.reentrancy == rpc::reentrancy::allowed;
+  made.comes_back = comes_back && made.traits.on_call_cycle == rpc::call_cycle::admit;
   const auto refuse = [&](const std::string& why) {
     made.fail(made.failure(code::failed_precondition,
                            why + ": " + rpc::chain_text(chain) + " -> " + std::string(made.service)));
   };
   if (rpc::chain_length(chain) > rpc::chain_length_max)
     refuse(fmt::format("the call goes in circles, as {} handlers wait for it", rpc::chain_length_max));
-  else if (comes_back && made.traits.reentrancy == rpc::reentrancy::refused)
+  else if (comes_back && made.traits.on_call_cycle == rpc::call_cycle::reject)
     refuse("the method refuses calls that come back to a service which waits for them");
 }
 
@@ -85,8 +85,9 @@ void client_base::prepare(const router::call_ptr& what, const interface_descript
     if (const auto state = ctx->metadata(rpc::trace_state_key); !state.empty())
       router::set_metadata(made.metadata, rpc::trace_state_key, std::string(state));
     prolong_chain(made, internal::context_access::request(*ctx));
-    if (const auto first = ctx->first_caller(); !first.empty()) made.envelope().set_first_caller(first);
-    if (made.traits.safety == rpc::safety::read_only) internal::context_access::track_read(*ctx, what, port_);
+    if (const auto first = ctx->origin_identity(); !first.empty()) made.envelope().set_first_caller(first);
+    if (made.traits.idempotency == rpc::idempotency::read_only)
+      internal::context_access::track_read(*ctx, what, port_);
   }
 }
 

@@ -100,16 +100,16 @@ unsigned context::attempt() const { return request_->number(); }
 
 const std::string& context::caller() const { return request_->caller_name(); }
 
-const principal* context::caller_shown() const { return request_->caller_shown(); }
+const principal* context::peer_identity() const { return request_->peer_identity(); }
 
 const std::string& context::forwarded_by() const { return request_->forwarded_by(); }
 
-std::string_view context::chain() const { return request_->chain(); }
+std::string_view context::call_chain() const { return request_->chain(); }
 
 std::string context::call_id() const { return call_name(request_->caller(), request_->call()); }
 
-std::string context::first_caller() const {
-  const auto* const shown = caller_shown();
+std::string context::origin_identity() const {
+  const auto* const shown = peer_identity();
   // A client speaks for itself alone.
   if (shown == nullptr || shown->kind == principal_kind::node)
     if (const auto claimed = wire::first_caller_of(request_->message()); !claimed.empty())
@@ -119,7 +119,7 @@ std::string context::first_caller() const {
 
 trace_context context::trace() const { return request_->trace(); }
 
-duration context::age() const { return runtime::now() - request_->chain_began(); }
+duration context::chain_age() const { return runtime::now() - request_->chain_began(); }
 
 std::string_view context::metadata(std::string_view key) const {
   return wire::metadata_of(request_->message(), key);
@@ -138,7 +138,7 @@ void context::spawn(task<> what) const {
   actor_ != nullptr ? actor_->spawn(std::move(what)) : host_.keep(std::move(what));
 }
 
-void context::remind(std::string_view name, const schedule& when) const {
+void context::set_reminder(std::string_view name, const schedule& when) const {
   if (actor_ == nullptr)
     throw application_error(code::failed_precondition,
                             "only a virtual actor has reminders: see $Troupe.virtualActor");
@@ -150,14 +150,14 @@ void context::fail(code code, std::string_view text) {
 }
 
 void context::fail_with_advice(const call_error& problem) {
-  request_->fail(problem.code, problem.text, server::incoming_request::executed::yes, problem.advice);
+  request_->fail(problem.code, problem.message, server::incoming_request::executed::yes, problem.advice);
 }
 
 capnp::AnyPointer::Builder context::results_builder() { return request_->results(); }
 
 void context::skip_handler() { request_->answer(); }
 
-void context::refuse(code code, std::string_view text) {
+void context::reject(code code, std::string_view text) {
   request_->fail(code, text, server::incoming_request::executed::no);
 }
 

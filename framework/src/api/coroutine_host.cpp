@@ -22,7 +22,7 @@ void coroutine_host::answer_exception(context& ctx, const std::exception_ptr& th
   } catch (const application_error& meant) {
     return ctx.fail(meant.code(), meant.what());
   } catch (const call_failed& meant) {
-    return ctx.fail(meant.problem());
+    return ctx.fail(meant.error());
   } catch (const restart_service& wanted) {
     problem = std::string("the service is made anew: ") + wanted.what();
     restart_ = thrown;
@@ -41,7 +41,7 @@ const method_descriptor* coroutine_host::method_of(const server::incoming_reques
 
 bool coroutine_host::only_reads(const server::incoming_request& request) const {
   const auto* const method = method_of(request);
-  return method != nullptr && method->traits.safety == rpc::safety::read_only;
+  return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;
 }
 
 std::string_view coroutine_host::method_name(context& ctx) const {

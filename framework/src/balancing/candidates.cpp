@@ -13,21 +13,23 @@ candidates::candidates(const replica_estimates& at, const score_cache& kept, std
     : replica_estimates(at), list_(kept.all()), kept_(&kept), scratch_(&scratch), whole_(true) {}
 
 bool candidates::contains(replica_index i) const {
-  return whole_ ? kept_score(i) != min_score_index::out : std::binary_search(list_.begin(), list_.end(), i);
+  return whole_ ? cached_score(i) != min_score_index::out : std::binary_search(list_.begin(), list_.end(), i);
 }
 
 float candidates::score(replica_index i) const {
-  const float kept = kept_score(i);
+  const float kept = cached_score(i);
   return kept == min_score_index::out ? computed_score(i) : kept;
 }
 
-float candidates::kept_score(replica_index i) const { return kept_->scores()[i]; }
+float candidates::cached_score(replica_index i) const { return kept_->scores()[i]; }
 
-double candidates::preferred_load() const { return settings().affinity_load_max * (now().load_mean + 1); }
+double candidates::soft_load_bound() const {
+  return settings().hash_balance_factor * (baseline().load_mean + 1);
+}
 
-double candidates::fullest() const {
-  const double mean = now().load_mean + 1;
-  return std::max(preferred_load(), mean + 4 * std::sqrt(mean));
+double candidates::hard_load_bound() const {
+  const double mean = baseline().load_mean + 1;
+  return std::max(soft_load_bound(), mean + 4 * std::sqrt(mean));
 }
 
 float candidates::lowest_score() const {
@@ -37,8 +39,8 @@ float candidates::lowest_score() const {
   return lowest;
 }
 
-preference candidates::draw_lowest(random_source& random) const {
-  const auto tie = static_cast<float>(settings().tie);
+pick_result candidates::pick_lowest(random_source& random) const {
+  const auto tie = static_cast<float>(settings().score_tolerance);
   if (whole_) {
     const min_score_index::drawn found = kept_->scores().draw(tie, random);
     return {found.index, found.runner_up};
@@ -53,19 +55,19 @@ preference candidates::draw_lowest(random_source& random) const {
   std::uint32_t equals = 0;
   for (const float each : scores) equals += each <= lowest + tie;
   std::uint32_t left = random.below(equals);
-  preference found{list_[0], min_score_index::out};
+  pick_result found{list_[0], min_score_index::out};
   for (std::size_t k = 0; k < list_.size(); ++k) {
     if (scores[k] <= lowest + tie && left-- == 0) {
       found.replica = list_[k];
     } else {
-      found.runner_up = std::min(found.runner_up, scores[k]);
+      found.runner_up_score = std::min(found.runner_up_score, scores[k]);
     }
   }
   return found;
 }
 
 std::optional<replica_index> candidates::owner(std::uint64_t key, double bound) const {
-  hash_ring::owners owners = everyone().owners_of(key);
+  hash_ring::owners owners = all_replicas().owners_of(key);
   while (const auto i = owners.next())
     if (contains(*i) && load(*i) + 1 <= bound) return i;
   return std::nullopt;

@@ -99,21 +99,21 @@ inline double expected_latency(const replica_stats& of, double awaited, const pi
 /// C_i = (L_i + (1 - p_i) P) / max(p_i, .02): what a success costs there.
 inline double expected_cost(const replica_stats& of, double awaited, const outcome_counts& counts,
                             const pick_baseline& at, const options& settings) {
-  constexpr double success_min = .02;  // bounds what a failure can cost: 50 tries
+  constexpr double min_success_rate = .02;  // bounds what a failure can cost: 50 tries
   const double p = counts.success(at, settings);
   // Errors are usually fast. A replica must not look fast because it returns more of them than the best one.
   const double extra_errors = std::max(counts.error_share() - at.errors_least, 0.);
   const double latency =
       std::max(expected_latency(of, awaited, at), extra_errors * at.success_latency + awaited);
-  return (latency + (1 - p) * at.penalty) / std::max(p, success_min);
+  return (latency + (1 - p) * at.penalty) / std::max(p, min_success_rate);
 }
 
 /// K_i: how many it can serve at once, while it is cold or has just refused for overload: fewer.
 inline double expected_capacity(const replica_stats& of, double seconds, const options& settings) {
   constexpr double cold_share = .25;
   double share = 1;
-  if (of.warm_since >= 0 && settings.warm_up > 0s) {
-    const double warmth = (seconds - of.warm_since) / to_seconds(settings.warm_up);
+  if (of.warm_since >= 0 && settings.slow_start_window > 0s) {
+    const double warmth = (seconds - of.warm_since) / to_seconds(settings.slow_start_window);
     share = std::min(1., cold_share + (1 - cold_share) * warmth);
   }
   if (of.shed > 0) share *= 1 - of.capacity_cut(seconds);

@@ -84,7 +84,7 @@ void ejection::paced(std::size_t index, pace how, time_point now) {
     return;
   }
   if (++it.slow == 1) it.slow_since = now;
-  if (it.state == health::healthy && it.slow >= settings_->failures_max &&
+  if (it.state == health::healthy && it.slow >= settings_->consecutive_failures &&
       at_pace_.from_another_since(index, it.slow_since))
     eject(index, cause::slowness, now);
 }
@@ -96,7 +96,7 @@ void ejection::failed(std::size_t index, time_point started, time_point now) {
   if (it.state == health::probing && it.trial_under_way && started >= it.trial_started) {
     eject(index, cause::failed_trial, now);
   } else if (it.state == health::healthy) {
-    if (it.failures >= settings_->failures_max) {
+    if (it.failures >= settings_->consecutive_failures) {
       eject(index, cause::failures, now);
     } else if (is_outlier(index, now)) {
       eject(index, cause::success_rate, now);
@@ -140,7 +140,8 @@ time_point ejection::next_turn(time_point now) const {
 // yardstick can never be 1.9 sigmas away from it.
 bool ejection::is_outlier(std::size_t index, time_point now) {
   entry& it = everyone_[index];
-  if (it.outcomes.requests() < settings_->requests_min || it.outcomes.rate() >= settings_->success_min)
+  if (it.outcomes.requests() < settings_->success_rate_request_volume ||
+      it.outcomes.rate() >= settings_->min_success_rate)
     return false;
   double sum = 0;
   double squares = 0;
@@ -149,7 +150,7 @@ bool ejection::is_outlier(std::size_t index, time_point now) {
     entry& peer = everyone_[i];
     if (i == index || !peer.present) continue;
     peer.outcomes.turn(now);
-    if (peer.outcomes.requests() < settings_->requests_min) continue;
+    if (peer.outcomes.requests() < settings_->success_rate_request_volume) continue;
     const double rate = peer.outcomes.rate();
     sum += rate;
     squares += rate * rate;
@@ -158,12 +159,12 @@ bool ejection::is_outlier(std::size_t index, time_point now) {
   if (peers == 0) return false;
   const double mean = sum / peers;
   const double sigma = std::sqrt(std::max(squares / peers - mean * mean, 0.));
-  return it.outcomes.rate() < mean - settings_->sigmas * std::max(sigma, sigma_min);
+  return it.outcomes.rate() < mean - settings_->success_rate_stdev_factor * std::max(sigma, sigma_min);
 }
 
 void ejection::eject(std::size_t index, cause why, time_point now) {
   entry& it = everyone_[index];
-  const bool again = it.until != time_point{} && now - it.until < settings_->longest;
+  const bool again = it.until != time_point{} && now - it.until < settings_->max_ejection_time;
   it.level = again ? it.level + 1 : 0;
   out_ += it.state == health::healthy;
   it.state = health::ejected;
@@ -171,10 +172,10 @@ void ejection::eject(std::size_t index, cause why, time_point now) {
   it.failures = it.slow = 0;
   ++ejections_;
   ++changes_;
-  const double doubled = to_seconds(settings_->first) * std::exp2(std::min(it.level, 20u));
+  const double doubled = to_seconds(settings_->base_ejection_time) * std::exp2(std::min(it.level, 20u));
   const double unit = static_cast<double>(mix(salt_ ^ mix(index * 64 + it.level)) >> 11) * 0x1.0p-53;
   const double jittered =
-      std::min(doubled, to_seconds(settings_->longest)) * (1 + settings_->jitter * (2 * unit - 1));
+      std::min(doubled, to_seconds(settings_->max_ejection_time)) * (1 + settings_->jitter * (2 * unit - 1));
   it.until = now + from_seconds(jittered);
   switch (why) {
     case cause::failures:

@@ -30,7 +30,8 @@ std::string_view to_string(health value);
 /// The ejections of one service's replicas, by replica index, for one method group.
 class ejection {
  public:
-  ejection(const ejection_options& settings, std::uint64_t salt) : settings_(&settings), salt_(salt) {}
+  ejection(const outlier_detection_options& settings, std::uint64_t salt)
+      : settings_(&settings), salt_(salt) {}
 
   /// A new replica at `index`, healthy. Grows as needed.
   void reset(std::size_t index, bool present);
@@ -43,9 +44,9 @@ class ejection {
   /// The replica returned an application error, and has returned nothing else for too long to be chance
   /// (error_streaks.hpp). Call it instead of `succeeded`.
   void returned_only_errors(std::size_t index, time_point started, time_point now);
-  /// How long it took to succeed: `failures_max` in a row that took `slow_factor` times the usual while a
-  /// peer kept the usual pace, and it is out: when all are slow, it is the load, the machine or this node.
-  /// After `succeeded`.
+  /// How long it took to succeed: `consecutive_failures` in a row that took `slow_factor` times the usual
+  /// while a peer kept the usual pace, and it is out: when all are slow, it is the load, the machine or this
+  /// node. After `succeeded`.
   enum class pace : std::uint8_t { usual, dragging };
   void paced(std::size_t index, pace how, time_point now);
   /// Given up on, by a backup's win or a refusal: ends a trial without a word on its success.
@@ -115,7 +116,7 @@ class ejection {
   bool is_outlier(std::size_t index, time_point now);
   void eject(std::size_t index, cause why, time_point now);
 
-  const ejection_options* settings_;
+  const outlier_detection_options* settings_;
   std::uint64_t salt_;
   std::vector<entry> everyone_;
   std::size_t present_ = 0;

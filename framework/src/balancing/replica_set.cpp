@@ -17,7 +17,7 @@ replica_set::replica_set(const options& settings, std::uint64_t salt, time_point
 
 // --- Who is there --------------------------------------------------------------------------------------
 
-replica_index replica_set::add(replica_facts facts) {
+replica_index replica_set::add(replica_info facts) {
   const replica_index i = table_.add(std::move(facts));
   stats_.add(i);
   probing_.reset(i);
@@ -27,7 +27,7 @@ replica_index replica_set::add(replica_facts facts) {
   return i;
 }
 
-void replica_set::describe(replica_index replica, replica_facts facts) {
+void replica_set::describe(replica_index replica, replica_info facts) {
   table_.describe(replica, std::move(facts));
   touch(replica);
 }
@@ -42,9 +42,9 @@ void replica_set::remove(replica_index replica) {
 
 void replica_set::set(replica_index replica, health_flag what, bool holds) {
   if (!table_.set(replica, what, holds)) return;
-  if (what == health_flag::silent && !holds) stats_.forget_outcomes(replica);
-  if (what == health_flag::mute) probing_.reset(replica);
-  if (what != health_flag::outside && what != health_flag::mute) candidates_changed();
+  if (what == health_flag::unresponsive && !holds) stats_.forget_outcomes(replica);
+  if (what == health_flag::no_load_probes) probing_.reset(replica);
+  if (what != health_flag::outside_aperture && what != health_flag::no_load_probes) candidates_changed();
 }
 
 void replica_set::touch(replica_index replica) {
@@ -82,7 +82,8 @@ void replica_set::link_broke(replica_index replica, time_point now) {
 
 std::optional<replica_index> replica_set::probe_due(random_source& random, time_point now) {
   const auto drawn = probing_.draw(lists_[looked_].all(), random);
-  if (!drawn || is(*drawn, health_flag::unreachable) || is(*drawn, health_flag::mute)) return std::nullopt;
+  if (!drawn || is(*drawn, health_flag::unreachable) || is(*drawn, health_flag::no_load_probes))
+    return std::nullopt;
   return probing_.send(*drawn, now) ? drawn : std::nullopt;
 }
 
@@ -100,7 +101,7 @@ replica_estimates replica_set::look(std::uint32_t group, time_point now) {
   const replica_estimates seen(*settings_, table_, stats_, stats_.look(group, now));
   score_cache& list = lists_[group];
   looked_ = group;
-  if (list.holds(seen.now().seconds, stats_.changes(group), now)) {
+  if (list.holds(seen.baseline().seconds, stats_.changes(group), now)) {
     list.refresh(seen);
   } else {
     turn_ejected(group, now);
@@ -113,50 +114,50 @@ replica_estimates replica_set::look(std::uint32_t group, time_point now) {
 void replica_set::turn_ejected(std::uint32_t group, time_point now) {
   if (stats_.next_turn(group, time_point::min()) > now) return;
   for (replica_index i = 0; i < table_.size(); ++i)
-    if (!is(i, health_flag::unreachable) && !is(i, health_flag::silent)) stats_.turn(i, group, now);
+    if (!is(i, health_flag::unreachable) && !is(i, health_flag::unresponsive)) stats_.turn(i, group, now);
 }
 
-candidates replica_set::candidates_for(const request& what, time_point now) {
+candidates replica_set::candidates_for(const pick_args& what, time_point now) {
   const replica_estimates seen = look(what.group, now);
   const score_cache& list = lists_[what.group];
-  const bool anyone = what.tried.empty() && what.among.empty() && !what.only;
+  const bool anyone = what.tried.empty() && what.subset.empty() && !what.pinned_node;
   if (anyone) return {seen, list, scores_};
   narrow(seen, what, narrowed_);
   return {seen, list, narrowed_, scores_};
 }
 
-std::optional<picked_replica> replica_set::pick(policy& by, const request& what, random_source& random,
+std::optional<picked_replica> replica_set::pick(policy& by, const pick_args& what, random_source& random,
                                                 time_point now) {
   const candidates among = candidates_for(what, now);
   if (among.empty()) return std::nullopt;
   return choose(by, among, what, random);
 }
 
-picked_replica replica_set::choose(policy& by, const candidates& among, const request& what,
+picked_replica replica_set::choose(policy& by, const candidates& among, const pick_args& what,
                                    random_source& random) {
   probing_.earn();
-  const preference wanted = among.size() > 1 ? by.pick(among, what, random) : preference{among[0]};
+  const pick_result wanted = among.size() > 1 ? by.pick(among, what, random) : pick_result{among[0]};
   picked_replica it;
   it.replica = wanted.replica;
-  it.life = table_.life_of(wanted.replica);
+  it.generation = table_.life_of(wanted.replica);
   it.group = what.group;
   it.score = among.score(wanted.replica);
   it.depth = among.depth(wanted.replica);
   it.candidates = among.size();
-  it.runner_up = wanted.runner_up;
-  it.bounce_at = bounce_at(among, wanted);
+  it.runner_up_score = wanted.runner_up_score;
+  it.redirect_threshold = bounce_at(among, wanted);
   const bool before = std::find(what.tried.begin(), what.tried.end(), wanted.replica) != what.tried.end();
-  it.before = before ? picked_replica::novelty::tried : picked_replica::novelty::fresh;
+  it.history = before ? picked_replica::attempt_history::tried : picked_replica::attempt_history::untried;
   return it;
 }
 
 // Only where another one was compared: a key is worth more than a wait, so where an owner was chosen nobody
 // was.
-std::uint32_t replica_set::bounce_at(const candidates& among, const preference& picked) const {
-  const bool compared = picked.runner_up > 0 && picked.runner_up < min_score_index::out;
-  if (!compared || !probing_.may_bounce() || among.is_unseen(picked.replica)) return 0;
+std::uint32_t replica_set::bounce_at(const candidates& among, const pick_result& picked) const {
+  const bool compared = picked.runner_up_score > 0 && picked.runner_up_score < min_score_index::out;
+  if (!compared || !probing_.may_bounce() || among.is_unmeasured(picked.replica)) return 0;
   const replica_stats& it = stats_.of(picked.replica);
-  const pick_baseline& now = among.now();
+  const pick_baseline& now = among.baseline();
   const bounce_inputs inputs{
       .expected = expected_own(it, now) + expected_others(it, now) + 1,
       .workers = static_cast<double>(it.workers),
@@ -164,8 +165,8 @@ std::uint32_t replica_set::bounce_at(const candidates& among, const preference& 
       .path = expected_path(it, now.path, now.seconds, now.memory),
       .cost = among.cost(picked.replica),
       .costs = among.costs(),
-      .score = among.kept_score(picked.replica),
-      .runner_up = picked.runner_up,
+      .score = among.cached_score(picked.replica),
+      .runner_up = picked.runner_up_score,
   };
   return bounce_threshold(inputs, *settings_);
 }
@@ -196,7 +197,7 @@ bool replica_set::keeps_up(replica_index replica, std::uint32_t group, duration 
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
   const replica_estimates expected = at(group);
-  return from_seconds((expected.depth(replica) - 1) * expected.now().service);
+  return from_seconds((expected.depth(replica) - 1) * expected.baseline().service);
 }
 
 double replica_set::hot(std::uint32_t group) const {
@@ -204,7 +205,7 @@ double replica_set::hot(std::uint32_t group) const {
   return of != nullptr ? of->at().hot : 0;
 }
 
-std::vector<double> replica_set::chances(policy& by, const request& what, random_source& random,
+std::vector<double> replica_set::chances(policy& by, const pick_args& what, random_source& random,
                                          time_point now, int tries) {
   std::vector<double> all(table_.size());
   const candidates among = candidates_for(what, now);

@@ -36,7 +36,7 @@ namespace troupe::balancing {
 
 class candidates;
 class policy;
-struct preference;
+struct pick_result;
 
 class replica_set {
  public:
@@ -49,8 +49,8 @@ class replica_set {
 
   /// A replica without history, unreachable until told otherwise. May allocate, and so may the first pick
   /// after it; nothing else here does after the first use of a method group.
-  replica_index add(replica_facts facts);
-  void describe(replica_index replica, replica_facts facts);
+  replica_index add(replica_info facts);
+  void describe(replica_index replica, replica_info facts);
   void remove(replica_index replica);
   void set(replica_index replica, health_flag what, bool holds);
   bool is(replica_index replica, health_flag what) const { return table_.is(replica, what); }
@@ -80,10 +80,11 @@ class replica_set {
 
   // --- Choosing --------------------------------------------------------------------------------------
 
-  /// Who should take a request now: among the reachable, those not barred, not tried, not draining first.
-  /// Nothing when no replica is reachable (or none but tried ones, with again::no). Does not count it: see
-  /// `began`.
-  std::optional<picked_replica> pick(policy& by, const request& what, random_source& random, time_point now);
+  /// Who should take a request now: among the reachable, those not ejected, not tried, not draining first.
+  /// Nothing when no replica is reachable (or none but tried ones, with reuse_policy::no). Does not count it:
+  /// see `began`.
+  std::optional<picked_replica> pick(policy& by, const pick_args& what, random_source& random,
+                                     time_point now);
   /// The terms of a score as they were when `what` was picked, if nothing has happened since. REQUIRES:
   /// `pick` gave it.
   term_values terms_of(const picked_replica& what) const { return at(what.group).terms(what.replica); }
@@ -92,7 +93,7 @@ class replica_set {
 
   /// How many indices there are, free ones included.
   std::size_t size() const { return table_.size(); }
-  const replica_facts& facts(replica_index replica) const { return table_.facts(replica); }
+  const replica_info& facts(replica_index replica) const { return table_.facts(replica); }
   node_id node_of(replica_index replica) const { return facts(replica).node; }
   std::uint32_t life_of(replica_index replica) const { return table_.life_of(replica); }
   std::uint32_t own_in_flight(replica_index replica) const { return stats_.of(replica).own; }
@@ -123,7 +124,7 @@ class replica_set {
   std::vector<candidate> explain(std::uint32_t group, time_point now) const;
   /// How likely each replica is to get the next request of that kind, in [0, 1] by index: from so many picks,
   /// of which nothing comes.
-  std::vector<double> chances(policy& by, const request& what, random_source& random, time_point now,
+  std::vector<double> chances(policy& by, const pick_args& what, random_source& random, time_point now,
                               int tries = 200);
 
  private:
@@ -133,9 +134,9 @@ class replica_set {
   replica_estimates look(std::uint32_t group, time_point now);
   void turn_ejected(std::uint32_t group, time_point now);
   /// Empty where nobody can take it.
-  candidates candidates_for(const request& what, time_point now);
-  picked_replica choose(policy& by, const candidates& among, const request& what, random_source& random);
-  std::uint32_t bounce_at(const candidates& among, const preference& picked) const;
+  candidates candidates_for(const pick_args& what, time_point now);
+  picked_replica choose(policy& by, const candidates& among, const pick_args& what, random_source& random);
+  std::uint32_t bounce_at(const candidates& among, const pick_result& picked) const;
 
   const options* settings_;
   replica_table table_;

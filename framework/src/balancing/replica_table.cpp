@@ -6,7 +6,7 @@
 
 namespace troupe::balancing {
 
-replica_index replica_table::add(replica_facts facts) {
+replica_index replica_table::add(replica_info facts) {
   auto i = static_cast<replica_index>(places_.size());
   if (free_.empty()) {
     places_.emplace_back();
@@ -26,7 +26,7 @@ replica_index replica_table::add(replica_facts facts) {
   return i;
 }
 
-void replica_table::describe(replica_index replica, replica_facts facts) {
+void replica_table::describe(replica_index replica, replica_info facts) {
   places_[replica].distance = facts.distance;
   facts_[replica] = std::move(facts);
 }

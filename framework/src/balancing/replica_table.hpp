@@ -18,8 +18,8 @@ namespace troupe::balancing {
 class replica_table {
  public:
   /// Unreachable until told otherwise. O(replicas).
-  replica_index add(replica_facts facts);
-  void describe(replica_index replica, replica_facts facts);
+  replica_index add(replica_info facts);
+  void describe(replica_index replica, replica_info facts);
   /// Its index is free from now on. O(replicas).
   void remove(replica_index replica);
 
@@ -31,7 +31,7 @@ class replica_table {
 
   /// How many indices there are, free ones included.
   std::size_t size() const { return places_.size(); }
-  const replica_facts& facts(replica_index replica) const { return facts_[replica]; }
+  const replica_info& facts(replica_index replica) const { return facts_[replica]; }
   balancing::distance distance_to(replica_index replica) const { return places_[replica].distance; }
   /// XXH3 of the node's id: the same in every router.
   std::uint64_t hash(replica_index replica) const { return places_[replica].hash; }
@@ -53,7 +53,7 @@ class replica_table {
   };
 
   std::vector<place> places_;
-  std::vector<replica_facts> facts_;
+  std::vector<replica_info> facts_;
   std::vector<replica_index> free_;
   hash_ring ring_;
   std::uint64_t generation_ = 0;

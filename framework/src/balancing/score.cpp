@@ -24,8 +24,8 @@ constexpr std::size_t at(score_term term) { return static_cast<std::size_t>(term
 
 std::string_view to_string(score_term term) {
   switch (term) {
-    case score_term::barred:
-      return "barred";
+    case score_term::ejected:
+      return "ejected";
     case score_term::cost:
       return "cost";
     case score_term::load:
@@ -42,8 +42,8 @@ std::string_view to_string(score_term term) {
 
 double weight_of(const weights& all, score_term term) {
   switch (term) {
-    case score_term::barred:
-      return all.barred;
+    case score_term::ejected:
+      return all.ejected;
     case score_term::cost:
       return all.cost;
     case score_term::load:
@@ -62,7 +62,7 @@ term_values terms_of(const score_inputs& of) {
   const double x = of.costs.relative(of.cost);
   const double u = (of.load + 1) / of.capacity;
   term_values s{};
-  s[at(score_term::barred)] = of.barred ? 1 : 0;
+  s[at(score_term::ejected)] = of.ejected ? 1 : 0;
   s[at(score_term::cost)] = x / (1 + x);
   s[at(score_term::load)] = u / (1 + u);
   s[at(score_term::zone)] = zone_value(of.distance);
@@ -70,8 +70,8 @@ term_values terms_of(const score_inputs& of) {
   return s;
 }
 
-double sum_of(const weights& w, const term_values& s) {
-  return w.barred * s[at(score_term::barred)] + w.cost * s[at(score_term::cost)] +
+double weighted_sum(const weights& w, const term_values& s) {
+  return w.ejected * s[at(score_term::ejected)] + w.cost * s[at(score_term::cost)] +
          w.load * s[at(score_term::load)] + w.zone * s[at(score_term::zone)] +
          w.affinity * s[at(score_term::affinity)] + w.suspected * s[at(score_term::suspected)];
 }

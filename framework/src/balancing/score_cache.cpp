@@ -46,9 +46,9 @@ bool score_cache::holds(double seconds, std::uint64_t changes, time_point now) c
 }
 
 void score_cache::refresh(const replica_estimates& at) {
-  const double since = at.now().seconds - looked_;
+  const double since = at.baseline().seconds - looked_;
   TROUPE_INVARIANT(since >= 0);  // the router's clock never steps back
-  looked_ = at.now().seconds;
+  looked_ = at.baseline().seconds;
   for (const replica_index i : changed_) {
     is_changed_[i] = 0;
     if (scores_[i] != min_score_index::out) scores_.set(i, at.computed_score(i));
@@ -65,8 +65,8 @@ void score_cache::refresh(const replica_estimates& at) {
 }
 
 void score_cache::make(const replica_estimates& at, const ejections& now) {
-  looked_ = at.now().seconds;
-  const std::size_t size = at.everyone().size();
+  looked_ = at.baseline().seconds;
+  const std::size_t size = at.all_replicas().size();
   scores_.resize(static_cast<std::uint32_t>(size));
   is_changed_.resize(size);
   changed_.reserve(size);
@@ -81,32 +81,32 @@ void score_cache::make(const replica_estimates& at, const ejections& now) {
 void score_cache::list(const replica_estimates& at) {
   enum : unsigned { barred = 1, draining = 2 };
   least_against found(all_);
-  for (replica_index i = 0; i < at.everyone().size(); ++i) {
+  for (replica_index i = 0; i < at.all_replicas().size(); ++i) {
     scores_.set(i, min_score_index::out);
-    if (at.everyone().is(i, health_flag::unreachable)) continue;
-    found.offer(
-        i, (at.everyone().is(i, health_flag::draining) ? draining : 0u) | (at.is_barred(i) ? barred : 0u));
+    if (at.all_replicas().is(i, health_flag::unreachable)) continue;
+    found.offer(i, (at.all_replicas().is(i, health_flag::draining) ? draining : 0u) |
+                       (at.is_ejected(i) ? barred : 0u));
   }
 }
 
-void narrow(const replica_estimates& at, const request& what, std::vector<replica_index>& into) {
+void narrow(const replica_estimates& at, const pick_args& what, std::vector<replica_index>& into) {
   enum : unsigned { barred = 1, tried = 2, draining = 4 };
   least_against found(into);
-  const replica_table& everyone = at.everyone();
+  const replica_table& everyone = at.all_replicas();
   const auto consider = [&](replica_index i) {
     if (everyone.is(i, health_flag::unreachable)) return;
-    if (what.only && everyone.facts(i).node != what.only) return;
+    if (what.pinned_node && everyone.facts(i).node != what.pinned_node) return;
     unsigned against = everyone.is(i, health_flag::draining) ? draining : 0u;
     if (std::find(what.tried.begin(), what.tried.end(), i) != what.tried.end()) {
-      if (what.tried_again == request::again::no) return;
+      if (what.reuse_tried == pick_args::reuse_policy::no) return;
       against |= tried;
     }
-    if (!found.is_worse(against)) found.offer(i, against | (at.is_barred(i) ? barred : 0u));
+    if (!found.is_worse(against)) found.offer(i, against | (at.is_ejected(i) ? barred : 0u));
   };
-  if (what.among.empty()) {
+  if (what.subset.empty()) {
     for (replica_index i = 0; i < everyone.size(); ++i) consider(i);
   } else {
-    for (const replica_index i : what.among) consider(i);
+    for (const replica_index i : what.subset) consider(i);
   }
 }
 

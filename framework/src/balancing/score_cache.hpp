@@ -39,7 +39,7 @@ class score_cache {
   bool holds(double seconds, std::uint64_t changes, time_point now) const;
   /// Scores anew what was touched, and as many others, in turn, as time has passed. REQUIRES: `holds`.
   void refresh(const replica_estimates& at);
-  /// The reachable, those not barred first, those not draining before that. Allocates after replicas were
+  /// The reachable, those not ejected first, those not draining before that. Allocates after replicas were
   /// added. `now`: the ejections, after what time had to change has changed.
   void make(const replica_estimates& at, const ejections& now);
 
@@ -62,7 +62,7 @@ class score_cache {
 };
 
 /// The same for a call that may not go everywhere: those that it has tried come after all others. Into
-/// `into`, ascending where `what.among` is.
-void narrow(const replica_estimates& at, const request& what, std::vector<replica_index>& into);
+/// `into`, ascending where `what.subset` is.
+void narrow(const replica_estimates& at, const pick_args& what, std::vector<replica_index>& into);
 
 }  // namespace troupe::balancing

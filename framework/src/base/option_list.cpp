@@ -41,9 +41,9 @@ std::string shown(const option& of, double value) {
   if (of.kind == option_kind::flag) return value != 0 ? "true" : "false";
   if (of.kind == option_kind::time) return format_duration(duration(std::llround(value)));
   if (of.kind == option_kind::choice)
-    for (const auto& each : of.within.choices)
+    for (const auto& each : of.bounds.choices)
       if (each.value == static_cast<std::uint8_t>(value)) return std::string(each.name);
-  return is_size(of.within) ? size_text(value) : digits_of(value);
+  return is_size(of.bounds) ? size_text(value) : digits_of(value);
 }
 
 /// As `set` takes it.
@@ -70,16 +70,16 @@ std::string choices_text(std::span<const option_choice> choices) {
 }
 
 std::string interval_text(const option& of) {
-  const auto& within = of.within;
+  const auto& within = of.bounds;
   const bool low = within.low > -std::numeric_limits<double>::infinity();
   const bool high = within.high < std::numeric_limits<double>::infinity();
-  if (low && high && !within.above_low && !within.below_high)
+  if (low && high && !within.low_exclusive && !within.high_exclusive)
     return shown(of, within.low) + " to " + shown(of, within.high);
   std::string text;
-  if (low) text = (within.above_low ? "above " : "at least ") + shown(of, within.low);
+  if (low) text = (within.low_exclusive ? "above " : "at least ") + shown(of, within.low);
   if (high)
     text.append(text.empty() ? "" : " and ")
-        .append(within.below_high ? "below " : "at most ")
+        .append(within.high_exclusive ? "below " : "at most ")
         .append(shown(of, within.high));
   return text;
 }
@@ -89,15 +89,15 @@ std::string_view kind_text(const option& of) {
   switch (of.kind) {
     case option_kind::flag:
       return "true or false";
-    case option_kind::count:
-      return is_size(of.within) ? "a whole number of bytes, such as 4096 or 64KiB" : "a whole number";
+    case option_kind::integer:
+      return is_size(of.bounds) ? "a whole number of bytes, such as 4096 or 64KiB" : "a whole number";
     case option_kind::number:
       return "a number";
     case option_kind::time:
       return "a time, such as 250us, 300ms, 1.5s or 2m";
-    case option_kind::text:
+    case option_kind::string:
       return "a text";
-    case option_kind::texts:
+    case option_kind::string_list:
       return "texts with commas between them";
     case option_kind::choice:
       return "";
@@ -106,24 +106,24 @@ std::string_view kind_text(const option& of) {
 }
 
 error wrong_value(const option& of, std::string_view value, std::string_view name) {
-  return option_error(name, "'" + std::string(value) + "'", of.bounds());
+  return option_error(name, "'" + std::string(value) + "'", of.describe_bounds());
 }
 
 /// For a value that is not even of the kind.
 error wrong_kind(const option& of, std::string_view value, std::string_view name) {
   std::string must(kind_text(of));
-  if (of.kind != option_kind::flag && !interval_text(of).empty()) must += ", " + of.bounds();
+  if (of.kind != option_kind::flag && !interval_text(of).empty()) must += ", " + of.describe_bounds();
   return option_error(name, "'" + std::string(value) + "'", must);
 }
 
 bool within_bounds(const option_bounds& bounds, double value) {
-  const bool low = bounds.above_low ? value > bounds.low : value >= bounds.low;
-  const bool high = bounds.below_high ? value < bounds.high : value <= bounds.high;
+  const bool low = bounds.low_exclusive ? value > bounds.low : value >= bounds.low;
+  const bool high = bounds.high_exclusive ? value < bounds.high : value <= bounds.high;
   return low && high;
 }
 
 const option_choice* find_choice(const option& of, std::string_view text) {
-  for (const auto& each : of.within.choices)
+  for (const auto& each : of.bounds.choices)
     if (each.name == text) return &each;
   return nullptr;
 }
@@ -131,14 +131,14 @@ const option_choice* find_choice(const option& of, std::string_view text) {
 error wrong_choice(const option& of, std::string_view text, std::string_view name) {
   auto problem = wrong_value(of, text, name);
   std::vector<std::string_view> names;
-  for (const auto& each : of.within.choices) names.push_back(each.name);
-  problem.text += did_you_mean(text, names);
+  for (const auto& each : of.bounds.choices) names.push_back(each.name);
+  problem.message += did_you_mean(text, names);
   return problem;
 }
 
 std::optional<double> read_number(const option& of, std::string_view text) {
   double factor = 1;
-  if (is_size(of.within))
+  if (is_size(of.bounds))
     for (const auto& [name, size] : size_units)
       if (text.ends_with(name)) {
         factor = size;
@@ -169,10 +169,10 @@ std::optional<option_value> parse(const option& of, std::string_view text) {
     case option_kind::flag:
       if (text != "true" && text != "false") return std::nullopt;
       return option_value(text == "true" ? 1. : 0.);
-    case option_kind::count:
+    case option_kind::integer:
     case option_kind::number: {
       const auto number = read_number(of, text);
-      if (!number || (of.kind == option_kind::count && *number != std::floor(*number))) return std::nullopt;
+      if (!number || (of.kind == option_kind::integer && *number != std::floor(*number))) return std::nullopt;
       return option_value(*number);
     }
     case option_kind::time: {
@@ -180,9 +180,9 @@ std::optional<option_value> parse(const option& of, std::string_view text) {
       if (!time) return std::nullopt;
       return option_value(to_bound(*time));
     }
-    case option_kind::text:
+    case option_kind::string:
       return option_value(std::string(text));
-    case option_kind::texts:
+    case option_kind::string_list:
       return option_value(split(text));
     case option_kind::choice:
       if (const auto* found = find_choice(of, text)) return option_value(double(found->value));
@@ -194,9 +194,9 @@ std::optional<option_value> parse(const option& of, std::string_view text) {
 bool is_sound(const option& of, const option_value& value) {
   if (const auto* number = std::get_if<double>(&value))
     return of.kind == option_kind::flag || of.kind == option_kind::choice ||
-           within_bounds(of.within, *number);
+           within_bounds(of.bounds, *number);
   if (const auto* text = std::get_if<std::string>(&value))
-    return of.within.choices.empty() ? within_bounds(of.within, static_cast<double>(text->size()))
+    return of.bounds.choices.empty() ? within_bounds(of.bounds, static_cast<double>(text->size()))
                                      : find_choice(of, *text) != nullptr;
   return true;
 }
@@ -208,7 +208,7 @@ error option_error(std::string_view name, std::string_view value, std::string_vi
           "option " + std::string(name) + " is " + redact(value) + ": it must be " + std::string(must)};
 }
 
-std::string option_name(std::string_view written) {
+std::string normalize_option_name(std::string_view written) {
   std::string name(written);
   std::replace(name.begin(), name.end(), '-', '_');
   return name;
@@ -219,7 +219,7 @@ result<void> option::set(void* object, std::string_view text, std::string_view c
   if (!value)
     return kind == option_kind::choice ? wrong_choice(*this, text, called) : wrong_kind(*this, text, called);
   if (!is_sound(*this, *value))
-    return within.choices.empty() ? wrong_value(*this, text, called) : wrong_choice(*this, text, called);
+    return bounds.choices.empty() ? wrong_value(*this, text, called) : wrong_choice(*this, text, called);
   write(object, *value);
   return {};
 }
@@ -243,11 +243,11 @@ result<void> option::check(const void* object, std::string_view called) const {
   const auto value = read(object);
   if (is_sound(*this, value)) return {};
   if (const auto* number = std::get_if<double>(&value))
-    return option_error(called, shown(*this, *number), bounds());
+    return option_error(called, shown(*this, *number), describe_bounds());
   return wrong_value(*this, std::get<std::string>(value), called);
 }
 
-std::string option::text(const void* object) const {
+std::string option::format_value(const void* object) const {
   const auto value = read(object);
   if (const auto* number = std::get_if<double>(&value)) return written(*this, *number);
   if (const auto* one = std::get_if<std::string>(&value)) return *one;
@@ -255,15 +255,15 @@ std::string option::text(const void* object) const {
   return {};
 }
 
-std::string option::bounds() const {
-  if (!within.choices.empty()) return choices_text(within.choices);
+std::string option::describe_bounds() const {
+  if (!bounds.choices.empty()) return choices_text(bounds.choices);
   if (kind == option_kind::flag) return std::string(kind_text(*this));
-  if (kind == option_kind::text && within.low <= 0 && within.high < std::numeric_limits<double>::infinity())
-    return "at most " + digits_of(within.high) + " characters";
+  if (kind == option_kind::string && bounds.low <= 0 && bounds.high < std::numeric_limits<double>::infinity())
+    return "at most " + digits_of(bounds.high) + " characters";
   auto text = interval_text(*this);
   if (text.empty()) return std::string(kind_text(*this));
-  if (kind == option_kind::text) return text + " characters";
-  const auto unit = is_size(within) ? within.unit.substr(std::string_view("bytes").size()) : within.unit;
+  if (kind == option_kind::string) return text + " characters";
+  const auto unit = is_size(bounds) ? bounds.unit.substr(std::string_view("bytes").size()) : bounds.unit;
   if (!unit.empty()) text.append(unit.starts_with(' ') ? "" : " ").append(unit);
   return text;
 }

@@ -28,7 +28,7 @@ result<principal> parse_principal(std::string_view uri) {
   auto rest = uri.starts_with(scheme) ? uri.substr(scheme.size()) : std::string_view();
   const auto cluster = next_part(rest);
   const auto kind = next_part(rest);
-  const bool known = kind == node || kind == client || kind == person;
+  const bool known = kind == node || kind == client || kind == human_operator;
   if (known && is_name(cluster, cluster_name_bytes_max) && is_name(rest, node_name_bytes_max))
     return principal{std::string(cluster), std::string(kind), std::string(rest)};
   return error{code::invalid_argument, "'" + std::string(uri) +
@@ -50,7 +50,7 @@ bool is_external_principal(std::string_view name) {
   const auto colon = name.find(':');
   const auto kind = name.substr(0, colon);
   return colon != std::string_view::npos &&
-         (kind == principal_kind::client || kind == principal_kind::person) &&
+         (kind == principal_kind::client || kind == principal_kind::human_operator) &&
          is_name(name.substr(colon + 1), node_name_bytes_max);
 }
 

@@ -23,7 +23,9 @@ code code_from_wire(std::uint16_t number) {
   return number < code_names.size() ? static_cast<code>(number) : code::unknown;
 }
 
-std::string error::describe() const { return text.empty() ? to_string(code) : to_string(code) + ": " + text; }
+std::string error::describe() const {
+  return message.empty() ? to_string(code) : to_string(code) + ": " + message;
+}
 
 void bad_result_access::throw_no_value(const error& failure) {
   throw bad_result_access("read the value of a failed result; check the result first. It failed with " +

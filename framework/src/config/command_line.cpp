@@ -33,7 +33,7 @@ std::string name_in(const std::string& argument) {
     return {};
   const auto begins = argument.find_first_not_of('-');
   if (begins == std::string::npos) return {};
-  return option_name(without_option_value(argument.substr(begins)));
+  return normalize_option_name(without_option_value(argument.substr(begins)));
 }
 
 /// Where CLI11 puts what it found of one option.
@@ -61,7 +61,7 @@ class line_reader {
     for (const auto& each : option_registry())
       add(of_node_, each.name, *each.what)->envname(each.environment);
     if (own_ == nullptr) return;
-    for (const auto& each : own_->entries()) add(of_program_, std::string(each.what.name), each.what);
+    for (const auto& each : own_->entries()) add(of_program_, std::string(each.spec.name), each.spec);
   }
 
   /// Errors: invalid_argument.
@@ -87,7 +87,7 @@ class line_reader {
     auto all = said(of_node_);
     for (const auto& text : services_) {
       const auto line = router::parse_service_line(text);
-      if (!line) return wrong("--service: " + line.error().text);
+      if (!line) return wrong("--service: " + line.error().message);
       for (const auto& [name, value] : line->settings)
         all.push_back({name, value, "--service: service " + line->service + ": ", name, line->service});
     }
@@ -102,7 +102,7 @@ class line_reader {
     if (is_own && what.kind == option_kind::flag) {
       one.given = parser_.add_flag_function(
           flags_of(one.name), [&one](std::int64_t times) { one.texts = {times > 0 ? "true" : "false"}; });
-    } else if (what.kind == option_kind::texts) {
+    } else if (what.kind == option_kind::string_list) {
       one.given = parser_.add_option(flags_of(one.name), one.texts)->delimiter(',');
       if (is_own) one.given->allow_extra_args(false);
     } else {
@@ -135,7 +135,7 @@ result<void> check_extras(const std::vector<std::string>& extras, const program_
   for (const auto& each : extras) {
     if (const auto name = name_in(each); !name.empty())
       return wrong(no_such_option(name, spelling::on_line, &own) + " (--help lists the options)");
-    if (own.rest_of_line().into == nullptr)
+    if (own.positional().target == nullptr)
       return wrong("'" + redact(each) +
                    "' means nothing: this program takes options only (--help lists them)");
   }
@@ -156,18 +156,19 @@ result<void> check_extras(const std::vector<std::string>& extras) {
 result<void> take(const std::vector<said_option>& said, const program_options& own) {
   for (const auto& each : said) {
     const auto* known = own.find(each.name);
-    if (const auto done = known->what.set(known->into, each.value, each.shown); !done)
-      return error{done.error().code, each.place + done.error().text};
+    if (const auto done = known->spec.set(known->target, each.value, each.shown); !done)
+      return error{done.error().code, each.place + done.error().message};
   }
   return {};
 }
 
 result<void> check_needed(const std::vector<said_option>& said, const program_options& own) {
   for (const auto& each : own.entries()) {
-    const auto is_it = [&](const said_option& one) { return one.name == each.what.name; };
-    if (each.need == program_options::presence::needed && std::none_of(said.begin(), said.end(), is_it))
-      return wrong("the option " + spelled(each.what.name, spelling::on_line) +
-                   " is needed: " + std::string(each.what.sentence) + " (--help lists the options)");
+    const auto is_it = [&](const said_option& one) { return one.name == each.spec.name; };
+    if (each.requirement == program_options::presence::required &&
+        std::none_of(said.begin(), said.end(), is_it))
+      return wrong("the option " + spelled(each.spec.name, spelling::on_line) +
+                   " is needed: " + std::string(each.spec.description) + " (--help lists the options)");
   }
   return {};
 }
@@ -209,7 +210,7 @@ result<command_line> read_command_line(int argc, const char* const* argv, const 
   append(said.of_program, line.of_program());
   if (const auto done = take(said.of_program, *own); !done) return done.error();
   if (const auto there = check_needed(said.of_program, *own); !there) return there.error();
-  if (own->rest_of_line().into != nullptr) *own->rest_of_line().into = read.arguments;
+  if (own->positional().target != nullptr) *own->positional().target = read.arguments;
   return read;
 }
 

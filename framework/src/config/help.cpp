@@ -18,14 +18,14 @@ std::string_view placeholder(const option& of) {
   switch (of.kind) {
     case option_kind::flag:
       return "true|false";
-    case option_kind::count:
+    case option_kind::integer:
     case option_kind::number:
       return "NUMBER";
     case option_kind::time:
       return "TIME";
-    case option_kind::text:
+    case option_kind::string:
       return "TEXT";
-    case option_kind::texts:
+    case option_kind::string_list:
       return "TEXT,...";
     case option_kind::choice:
       return "NAME";
@@ -35,10 +35,10 @@ std::string_view placeholder(const option& of) {
 
 /// Whether the bounds tell more than what kind of value it is.
 bool bounds_tell(const option& of) {
-  if (!of.within.choices.empty()) return true;
-  if (of.kind == option_kind::flag || of.kind == option_kind::text || of.kind == option_kind::texts)
+  if (!of.bounds.choices.empty()) return true;
+  if (of.kind == option_kind::flag || of.kind == option_kind::string || of.kind == option_kind::string_list)
     return false;
-  return of.bounds().find_first_of("0123456789") != std::string::npos;
+  return of.describe_bounds().find_first_of("0123456789") != std::string::npos;
 }
 
 /// The left column, then the text, in lines of bounded width.
@@ -57,28 +57,29 @@ void append_entry(std::string& to, const std::string& left, const std::string& t
 }
 
 std::string described(const option& of, const std::string& value) {
-  std::string text(of.sentence);
-  if (bounds_tell(of)) text += " " + of.bounds() + ".";
+  std::string text(of.description);
+  if (bounds_tell(of)) text += " " + of.describe_bounds() + ".";
   if (!value.empty()) text += " [" + redact(value) + "]";
   return text;
 }
 
 void append_option(std::string& to, const registered_option& which, node_options& defaults) {
   append_entry(to, spelled(which.name, spelling::on_line) + " " + std::string(placeholder(*which.what)),
-               described(*which.what, which.what->text(which.home(defaults))));
+               described(*which.what, which.what->format_value(which.home(defaults))));
 }
 
 void append_own(std::string& to, const program_options& own) {
   for (const auto& each : own.entries()) {
-    const auto flag = each.what.kind == option_kind::flag;
-    const auto needed = each.need == program_options::presence::needed;
+    const auto flag = each.spec.kind == option_kind::flag;
+    const auto needed = each.requirement == program_options::presence::required;
     append_entry(
         to,
-        spelled(each.what.name, spelling::on_line) + (flag ? "" : " " + std::string(placeholder(each.what))),
-        described(each.what, needed || flag ? "" : each.what.text(each.into)) + (needed ? " Needed." : ""));
+        spelled(each.spec.name, spelling::on_line) + (flag ? "" : " " + std::string(placeholder(each.spec))),
+        described(each.spec, needed || flag ? "" : each.spec.format_value(each.target)) +
+            (needed ? " Needed." : ""));
   }
-  const auto& rest = own.rest_of_line();
-  if (rest.into != nullptr) append_entry(to, std::string(rest.shown), std::string(rest.sentence));
+  const auto& rest = own.positional();
+  if (rest.target != nullptr) append_entry(to, std::string(rest.value_name), std::string(rest.description));
 }
 
 void append_common(std::string& to, node_options& defaults) {
@@ -102,10 +103,10 @@ void append_rooms(std::string& to, node_options& defaults) {
   }
   to +=
       "\nOptions of one service, by --service: policy, aperture, weights of the score's terms, options of "
-      "balance and\nretry with the section before them, and:\n";
-  const hosting usual;
-  for (const auto& each : hosting::list().options)
-    append_entry(to, hosting::list().full_name(each), described(each, each.text(&usual)));
+      "balancing and\nretry with the section before them, and:\n";
+  const service_config usual;
+  for (const auto& each : service_config::list().options)
+    append_entry(to, service_config::list().full_name(each), described(each, each.format_value(&usual)));
 }
 
 // --- The page --------------------------------------------------------------------------------------------
@@ -118,15 +119,17 @@ constexpr const char* page_begins =
     "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a section "
     "have "
     "its\n"
-    "name before them (`balance.ejection.first`). `-` and `_` are one letter.\n\n"
+    "name before them (`balancing.outlier_detection.base_ejection_time`). `-` and `_` are one letter.\n\n"
     "| where | how |\n|---|---|\n"
-    "| in code | `node_options`: `{.listen = \"127.0.0.1:7000\", .routing = {.retry = {.attempts_max = 2}}}` "
+    "| in code | `node_options`: `{.listen = \"127.0.0.1:7000\", .routing = {.retry = {.max_attempts = 2}}}` "
     "|\n"
-    "| in a file, `--config node.toml` | `[node]` with `listen = \"127.0.0.1:7000\"`, `[balance.ejection]` "
+    "| in a file, `--config node.toml` | `[node]` with `listen = \"127.0.0.1:7000\"`, "
+    "`[balancing.outlier_detection]` "
     "with "
-    "`first = \"2s\"` |\n"
+    "`base_ejection_time = \"2s\"` |\n"
     "| in a cluster file, for all its nodes | the same tables of sections; of a node its `arguments` |\n"
-    "| on the command line | `--listen 127.0.0.1:7000 --balance.ejection.first 2s` |\n\n"
+    "| on the command line | `--listen 127.0.0.1:7000 --balancing.outlier_detection.base_ejection_time 2s` "
+    "|\n\n"
     "Each goes before those above it, the command line before everything. For one service some of them can "
     "be "
     "others: see\n[below](#of-one-service). Texts and times stand in quotes in a file; a time is a number "
@@ -140,7 +143,8 @@ constexpr const char* page_of_services =
     "In a file `[service.\"shop.Cart\"]` with the keys below; on the command line `--service "
     "shop.Cart:policy=random,load=.5`, once for\neach service. Besides these there are, with their section "
     "before "
-    "them, all options of `balance`, `balance.weight`,\n`balance.ejection` and `retry`; the weights also as "
+    "them, all options of `balancing`, `balancing.weight`,\n`balancing.outlier_detection` and `retry`; the "
+    "weights also as "
     "`weights = { load = 0.5 }`. What `hosting` says goes before what the program\nwrote where it hosts the "
     "service.\n\n"
     "| option | default | values | |\n|---|---|---|---|\n";
@@ -159,10 +163,10 @@ std::string in_cell(std::string text) {
 std::string default_cell(const registered_option& of) {
   node_options usual;
   usual.profile = membership_profile::lan;
-  auto value = of.what->text(of.home(usual));
+  auto value = of.what->format_value(of.home(usual));
   node_options local;
   local.profile = of.name == "profile" ? usual.profile : membership_profile::local;
-  const auto value_there = of.what->text(of.home(local));
+  const auto value_there = of.what->format_value(of.home(local));
   if (of.name == "profile") value = "automatic";
   std::string cell = value.empty() ? "" : "`" + value + "`";
   if (of.name != "profile" && value_there != value) cell += "; local: `" + value_there + "`";
@@ -171,17 +175,21 @@ std::string default_cell(const registered_option& of) {
 
 void append_row(std::string& to, std::string_view name, const std::string& value, const option& of) {
   to.append("| `").append(name).append("` | ").append(value).append(" | ");
-  to.append(in_cell(of.bounds())).append(" | ").append(in_cell(std::string(of.sentence))).append(" |\n");
+  to.append(in_cell(of.describe_bounds()))
+      .append(" | ")
+      .append(in_cell(std::string(of.description)))
+      .append(" |\n");
 }
 
 }  // namespace
 
 std::string help_text(const std::string& program, const program_options* own, node_options defaults,
                       help_on what) {
-  std::string text = own != nullptr && !own->about().empty() ? own->about() : "A node of a Troupe cluster.";
+  std::string text =
+      own != nullptr && !own->description().empty() ? own->description() : "A node of a Troupe cluster.";
   text += "\n\nUsage: " + program + " [OPTIONS]";
   if (own != nullptr) {
-    if (own->rest_of_line().into != nullptr) text.append(" ").append(own->rest_of_line().shown);
+    if (own->positional().target != nullptr) text.append(" ").append(own->positional().value_name);
     text += "\n\nOptions of " + program + ":\n";
     append_own(text, *own);
     text += "\nOptions of every node:\n";
@@ -212,9 +220,9 @@ std::string options_page() {
   }
   page += page_of_services;
   for (const auto& each : router::service_options::list().options) append_row(page, each.name, "", each);
-  const hosting usual;
-  for (const auto& each : hosting::list().options)
-    append_row(page, hosting::list().full_name(each), "`" + each.text(&usual) + "`", each);
+  const service_config usual;
+  for (const auto& each : service_config::list().options)
+    append_row(page, service_config::list().full_name(each), "`" + each.format_value(&usual) + "`", each);
   return page + page_of_programs;
 }
 

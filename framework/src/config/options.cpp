@@ -23,13 +23,6 @@ constexpr std::array profiles = {
 };
 constexpr std::array roles = {option_choice{"member", membership::role::member},
                               option_choice{"observer", membership::role::observer}};
-constexpr std::array permissions = {option_choice{"true", fault_injection::allowed},
-                                    option_choice{"false", fault_injection::refused}};
-constexpr std::array consents = {option_choice{"true", call_recording::allowed},
-                                 option_choice{"false", call_recording::refused}};
-
-constexpr std::array exposures = {option_choice{"true", privacy::waived},
-                                  option_choice{"false", privacy::kept}};
 
 constexpr std::array demands = {option_choice{"strict", net::tls_mode::strict},
                                 option_choice{"keys", net::tls_mode::keys},
@@ -41,7 +34,7 @@ constexpr double cluster_max = cluster_name_bytes_max;
 
 constexpr std::array node_option_table = {
     option_of<&node_options::join>(
-        "join", anything_goes(),
+        "join", any_value(),
         "Addresses of any members of the cluster, HOST:PORT; none: this node begins "
         "a cluster."),
     option_of<&node_options::name>("name", between(0, name_max),
@@ -51,37 +44,37 @@ constexpr std::array node_option_table = {
         "cluster", between(0, cluster_max),
         "Nodes of different clusters refuse each other; empty: troupe, and for an observer the "
         "cluster of whom it asks."),
-    option_of<&node_options::listen>("listen", anything_goes(),
+    option_of<&node_options::listen>("listen", any_value(),
                                      "Where to listen, TCP and UDP on one port, ADDRESS:PORT; port 0 picks a "
                                      "free one."),
-    option_of<&node_options::advertise>("advertise", anything_goes(),
+    option_of<&node_options::advertise>("advertise", any_value(),
                                         "What others dial, where that differs from listen (0.0.0.0, NAT)."),
     option_of<&node_options::zone>("zone", between(0, zone_max),
                                    "Where this node is, for preferring near replicas."),
     option_of<&node_options::keyring>(
-        "keyring", anything_goes(),
+        "keyring", any_value(),
         "The file of the cluster's keys, which make links and gossip private; the node writes it when they "
-        "change: see troupe keys."),
-    option_of<&node_options::gossip_key>(
-        "gossip_key", anything_goes(),
+        "change: see troupe keyring."),
+    option_of<&node_options::cluster_key>(
+        "cluster_key", any_value(),
         "The cluster's key, where there is no such file (yet); better by the "
         "environment than on a command line."),
-    option_of<&node_options::trust, &trust_options::privacy>(
-        "insecure", one_of(exposures),
+    option_of<&node_options::trust, &trust_options::insecure>(
+        "insecure", any_value(),
         "Whether a node without a key may listen beyond this machine: open to "
         "whoever reaches it."),
     option_of<&node_options::trust, &trust_options::certificate>(
-        "certificate", anything_goes(),
+        "certificate", any_value(),
         "The file that says on every link who this node is: its private "
         "key, its certificate and the roots that "
         "it believes, in PEM; see troupe certs."),
     option_of<&node_options::trust, &trust_options::certificate_key>(
-        "certificate_key", anything_goes(),
+        "certificate_key", any_value(),
         "The PEM file with the certificate's private key, such as tls.key. If empty, the key is read from "
         "the "
         "certificate file."),
     option_of<&node_options::trust, &trust_options::certificate_authority>(
-        "certificate_authority", anything_goes(),
+        "certificate_authority", any_value(),
         "The PEM file with the trusted CA certificates, such as ca.crt. If empty, the self-signed "
         "certificates in "
         "the certificate file are trusted."),
@@ -90,46 +83,46 @@ constexpr std::array node_option_table = {
         "What others have to show on links: strict, what this node itself shows; keys, the cluster's key "
         "alone; permissive, nothing. While a running cluster gets certificates, or its first key."),
     option_of<&node_options::trust, &trust_options::allow>(
-        "allow", anything_goes(),
+        "allow", any_value(),
         "Who may call this node's methods, as in 'shop.Payment.*: node:cart-* role:clerk'. A matching rule "
         "replaces the method's $Troupe.allow. Rules from a file and from the command line add up."),
     option_of<&node_options::trust, &trust_options::roles>(
-        "roles", anything_goes(),
+        "roles", any_value(),
         "The members of each role that a rule uses as role:NAME, as in 'clerk: client:ann client:bob'."),
     option_of<&node_options::trust, &trust_options::impersonate>(
-        "impersonate", anything_goes(),
+        "impersonate", any_value(),
         "Which gateways may call this node on behalf of which principals, as in 'node:gateway-*: client:*'. "
         "Requires a certificate."),
     option_of<&node_options::trust, &trust_options::served_by>(
-        "served_by", anything_goes(),
+        "served_by", any_value(),
         "Which nodes may serve a service, as in 'shop.Payment: node:payment-*'. This node sends no calls for "
         "the service to any other node. Requires a certificate."),
-    option_of<&node_options::gateway, &gateway::options::metrics>(
-        "metrics", anything_goes(),
+    option_of<&node_options::gateway, &gateway::options::metrics_listen>(
+        "metrics_listen", any_value(),
         "Where HTTP tells Prometheus and other monitors of this node, ADDRESS:PORT: /metrics, /live and "
         "/ready, to whoever asks; empty is nowhere but at the gateway."),
-    option_of<&node_options::gateway, &gateway::options::traces>(
-        "traces", anything_goes(),
+    option_of<&node_options::gateway, &gateway::options::otlp_endpoint>(
+        "otlp_endpoint", any_value(),
         "The collector that gets spans of traces, by OTLP/HTTP: http://HOST:4318, or https; empty: none."),
     option_of<&node_options::role>("role", one_of(roles),
                                    "An observer takes no part in membership and hosts nothing: for programs "
                                    "that come and go."),
     option_of<&node_options::pool_threads>("pool_threads", between(1, 256),
                                            "Threads for services placed on the pool."),
-    option_of<&node_options::drain_limit>(
-        "drain_limit", between(0s, 24h),
+    option_of<&node_options::drain_timeout>(
+        "drain_timeout", between(0s, 24h),
         "The graceful shutdown timeout. troupe::run ends the process within this "
         "time (2 s at least), and reserves the last second for leaving the cluster."),
     option_of<&node_options::log, &log_options::level>("log_level", one_of(log_levels), "What is logged."),
     option_of<&node_options::log, &log_options::format>(
         "log_format", one_of(log_formats),
         "Lines for people, or one JSON object each, for what collects them."),
-    option_of<&node_options::faults>(
-        "allow_faults", one_of(permissions),
+    option_of<&node_options::allow_faults>(
+        "allow_faults", any_value(),
         "Whether the command troupe fault may make services slow or failing: for "
         "experiments only."),
-    option_of<&node_options::trust, &trust_options::recording>(
-        "allow_recording", one_of(consents),
+    option_of<&node_options::trust, &trust_options::allow_recording>(
+        "allow_recording", any_value(),
         "Whether the command troupe record may have the parameters and results of this node's calls, but for "
         "what is marked secret."),
     option_of<&node_options::profile>(
@@ -141,11 +134,12 @@ constexpr std::array node_option_table = {
         "How replicas of services are chosen of which nobody says anything else."),
 };
 
-// Those of sections have lists of their own: membership, gossip, server, links, keep_alive, hosting; features
-// are for tests, interceptors the program's. Routing is counted by the policy, the gateway by metrics, traces
-// too, trust ten times, the log twice.
+// Those of sections have lists of their own: membership, discovery, server, connections, keepalive, hosting;
+// features are for tests, interceptors the program's. Routing is counted by the policy, the gateway by
+// metrics, traces too, trust ten times, the log twice.
 constexpr std::size_t members_without_option = 8, further_options_of_members = 11;
-static_assert(covers<node_options>(node_option_table, members_without_option - further_options_of_members));
+static_assert(covers_all_members<node_options>(node_option_table,
+                                               members_without_option - further_options_of_members));
 
 error bad_option(std::string_view name, const std::string& value, std::string_view must) {
   return option_error(name, "'" + value + "'", must);
@@ -173,15 +167,15 @@ result<void> validate_addresses(const node_options& of) {
     return error{code::invalid_argument, "a node that listens on " + of.listen +
                                              " must say what others dial: set the option advertise"};
   }
-  if (!of.gateway.metrics.empty() && !parse_endpoint(of.gateway.metrics))
-    return bad_option("metrics", of.gateway.metrics, "ADDRESS:PORT, such as 127.0.0.1:9100");
-  if (of.gateway.traces.find('@') != std::string::npos)
-    return error{
-        code::invalid_argument,
-        "option traces has a user name or password in its URL, which is not supported: send traces to a "
-        "local collector that adds the credentials"};
-  if (const auto& to = of.gateway.traces; !to.empty() && !parse_http_url(to))
-    return bad_option("traces", to, "the URL of a collector, such as http://127.0.0.1:4318");
+  if (!of.gateway.metrics_listen.empty() && !parse_endpoint(of.gateway.metrics_listen))
+    return bad_option("metrics_listen", of.gateway.metrics_listen, "ADDRESS:PORT, such as 127.0.0.1:9100");
+  if (of.gateway.otlp_endpoint.find('@') != std::string::npos)
+    return error{code::invalid_argument,
+                 "option otlp_endpoint has a user name or password in its URL, which is not supported: send "
+                 "traces to a "
+                 "local collector that adds the credentials"};
+  if (const auto& to = of.gateway.otlp_endpoint; !to.empty() && !parse_http_url(to))
+    return bad_option("otlp_endpoint", to, "the URL of a collector, such as http://127.0.0.1:4318");
   for (const auto& seed : of.join)
     if (const auto parts = split_host_port(seed); !parts) return parts.error();
   return {};
@@ -190,12 +184,12 @@ result<void> validate_addresses(const node_options& of) {
 result<void> validate_hosting(const node_options& of) {
   for (const auto& [service, settings] : of.hosting)
     for (const auto& each : settings) {
-      const auto* known = hosting::list().find(each.name);
-      hosting trial;
+      const auto* known = service_config::list().find(each.name);
+      service_config trial;
       if (known == nullptr)
         return {code::invalid_argument, "service " + service + ": there is no option '" + each.name + "'"};
       if (const auto done = known->set(&trial, each.value, each.name); !done)
-        return {code::invalid_argument, "service " + service + ": " + done.error().text};
+        return {code::invalid_argument, "service " + service + ": " + done.error().message};
     }
   return {};
 }
@@ -211,10 +205,10 @@ option_list<node_options> node_options::list() { return {"node", node_option_tab
 
 result<void> node_options::validate() const {
   for (const auto& each : node_option_table) {
-    if (each.name != "gossip_key" && security::key::parse(each.text(this)))
+    if (each.name != "cluster_key" && security::key::parse(each.format_value(this)))
       return {code::invalid_argument,
               "option " + std::string(each.name) +
-                  " was given a cluster key: pass a key as gossip_key, or its file as keyring"};
+                  " was given a cluster key: pass a key as cluster_key, or its file as keyring"};
     if (auto sound = each.check(this, each.name); !sound) return sound;
   }
   if (auto sound = validate_names(*this); !sound) return sound;
@@ -224,26 +218,27 @@ result<void> node_options::validate() const {
     return {code::invalid_argument, "one of the interceptors is null"};
   if (membership)
     if (auto sound = membership->validate(); !sound) return sound;
-  if (auto sound = membership::asking_periods::list().check(gossip); !sound) return sound;
+  if (auto sound = membership::discovery_options::list().check(discovery); !sound) return sound;
   if (auto sound = server::server_options::list().check(server); !sound) return sound;
-  if (auto sound = links.validate(); !sound) return sound;
-  if (auto sound = keep_alive.validate(); !sound) return sound;
+  if (auto sound = connections.validate(); !sound) return sound;
+  if (auto sound = keepalive.validate(); !sound) return sound;
   if (auto sound = gateway.validate(); !sound) return sound;
   return routing.validate();
 }
 
-membership::options membership_of(const node_options& options) {
+membership::options effective_membership_options(const node_options& options) {
   if (options.membership) return *options.membership;
   const auto local = options.profile == membership_profile::local ||
                      (options.profile == membership_profile::automatic && on_loopback(options));
   return local ? membership::options::local() : membership::options{};
 }
 
-hosting hosting_of(const node_options& options, std::string_view service, hosting how) {
+service_config effective_service_config(const node_options& options, std::string_view service,
+                                        service_config how) {
   const auto said = options.hosting.find(service);
   if (said == options.hosting.end()) return how;
   for (const auto& each : said->second)
-    TROUPE_INVARIANT(hosting::list().find(each.name)->set(&how, each.value, each.name));
+    TROUPE_INVARIANT(service_config::list().find(each.name)->set(&how, each.value, each.name));
   return how;
 }
 

@@ -32,7 +32,7 @@ std::optional<toml_problem> find_stranger(const toml::table& file) {
     if (name == "hosting")
       return toml_problem{key.source(),
                           "each service is hosted in its own way: write [service.\"NAME\"], and in it "
-                          "hosting.in_flight_max and the like"};
+                          "hosting.max_in_flight and the like"};
     std::string names;
     for (const auto& each : tables) names.append(names.empty() ? "" : ", ").append(each);
     return toml_problem{key.source(), "there is no table [" + name + "]; there are " + names +

@@ -20,25 +20,25 @@ std::vector<registered_option> make_book() {
   for (const auto& each : node_options::list().options)
     book.push_back({std::string(each.name), &each, [](node_options& o) -> void* { return &o; }});
   append(book, membership::options::list(), [](node_options& o) -> void* {
-    if (!o.membership) o.membership = membership_of(o);
+    if (!o.membership) o.membership = effective_membership_options(o);
     return &*o.membership;
   });
-  append(book, membership::asking_periods::list(), [](node_options& o) -> void* { return &o.gossip; });
+  append(book, membership::discovery_options::list(), [](node_options& o) -> void* { return &o.discovery; });
   append(book, router::options::list(), [](node_options& o) -> void* { return &o.routing; });
   append(book, retry::options::list(), [](node_options& o) -> void* { return &o.routing.retry; });
-  append(book, balancing::options::list(), [](node_options& o) -> void* { return &o.routing.balance; });
+  append(book, balancing::options::list(), [](node_options& o) -> void* { return &o.routing.balancing; });
   append(book, balancing::weights::list(),
-         [](node_options& o) -> void* { return &o.routing.balance.weight; });
-  append(book, balancing::ejection_options::list(),
-         [](node_options& o) -> void* { return &o.routing.balance.ejection; });
+         [](node_options& o) -> void* { return &o.routing.balancing.weight; });
+  append(book, balancing::outlier_detection_options::list(),
+         [](node_options& o) -> void* { return &o.routing.balancing.outlier_detection; });
   append(book, server::server_options::list(), [](node_options& o) -> void* { return &o.server; });
-  append(book, net::link_limits::list(), [](node_options& o) -> void* { return &o.links; });
-  append(book, wire::frame_limits::list(), [](node_options& o) -> void* { return &o.links.frames; });
-  append(book, net::keep_alive_options::list(), [](node_options& o) -> void* { return &o.keep_alive; });
+  append(book, net::connection_limits::list(), [](node_options& o) -> void* { return &o.connections; });
+  append(book, wire::frame_limits::list(), [](node_options& o) -> void* { return &o.connections.frames; });
+  append(book, net::keepalive_options::list(), [](node_options& o) -> void* { return &o.keepalive; });
   append(book, gateway::options::list(), [](node_options& o) -> void* { return &o.gateway; });
   for (auto& each : book) {
     if (each.name == "keyring") each.environment = keyring_variable;
-    if (each.name == "gossip_key") each.environment = key_variable;
+    if (each.name == "cluster_key") each.environment = key_variable;
     if (each.name == "certificate") each.environment = certificate_variable;
     if (each.name == "certificate_key") each.environment = certificate_key_variable;
     if (each.name == "certificate_authority") each.environment = certificate_authority_variable;
@@ -54,7 +54,7 @@ result<void> apply_one(const said_option& what, node_options& options) {
   // Rules of several places add up: what one of them closes another one would open by being silent about it.
   const bool is_rule = known->name == "allow" || known->name == "roles" || known->name == "impersonate" ||
                        known->name == "served_by";
-  const auto before = is_rule ? known->what->text(home) : std::string();
+  const auto before = is_rule ? known->what->format_value(home) : std::string();
   return known->what->set(home, before.empty() ? what.value : before + "," + what.value, what.shown);
 }
 
@@ -68,9 +68,9 @@ error no_such_service_option(std::string_view name) {
   names.emplace_back("weights");
   return {code::invalid_argument,
           "'" + std::string(name) +
-              "' means nothing of a service; there are policy, weights, aperture, and options of balance, "
+              "' means nothing of a service; there are policy, weights, aperture, and options of balancing, "
               "retry and hosting" +
-              did_you_mean(option_name(name), {names.begin(), names.end()})};
+              did_you_mean(normalize_option_name(name), {names.begin(), names.end()})};
 }
 
 int order_of(const said_option& what) {
@@ -91,7 +91,7 @@ const std::vector<registered_option>& option_registry() {
 }
 
 const registered_option* find_option(std::string_view written) {
-  const auto name = option_name(written);
+  const auto name = normalize_option_name(written);
   for (const auto& each : option_registry())
     if (each.name == name) return &each;
   return nullptr;
@@ -102,25 +102,26 @@ result<void> apply(std::vector<said_option> said, node_options& options) {
                    [](const auto& one, const auto& other) { return order_of(one) < order_of(other); });
   for (const auto& each : said)
     if (const auto done = apply_one(each, options); !done)
-      return error{done.error().code, each.place + done.error().text};
+      return error{done.error().code, each.place + done.error().message};
   return {};
 }
 
 result<void> set_for_service(node_options& options, const std::string& service, std::string_view name,
                              std::string_view value) {
-  if (const auto* known = hosting::list().find(option_name(name))) {
-    hosting trial;
-    if (auto done = known->set(&trial, value, option_name(name)); !done) return done;
-    options.hosting[service].push_back({option_name(name), std::string(value)});
+  if (const auto* known = service_config::list().find(normalize_option_name(name))) {
+    service_config trial;
+    if (auto done = known->set(&trial, value, normalize_option_name(name)); !done) return done;
+    options.hosting[service].push_back({normalize_option_name(name), std::string(value)});
     return {};
   }
-  if (!is_of_services(option_name(name))) return no_such_service_option(name);
+  if (!is_of_services(normalize_option_name(name))) return no_such_service_option(name);
   return options.routing.services[service].set(name, value);
 }
 
 std::vector<std::string> service_option_names() {
-  auto names = router::names_for_services();
-  for (const auto& each : hosting::list().options) names.push_back(hosting::list().full_name(each));
+  auto names = router::settable_option_names();
+  for (const auto& each : service_config::list().options)
+    names.push_back(service_config::list().full_name(each));
   return names;
 }
 
@@ -132,12 +133,12 @@ std::string spelled(std::string_view name, spelling how) {
 }
 
 std::string no_such_option(std::string_view written, spelling how, const program_options* own) {
-  const auto name = option_name(written);
+  const auto name = normalize_option_name(written);
   const auto text = "there is no option '" + spelled(written, how) + "'";
   std::vector<std::string_view> names = {"config", "service", "help"};
   if (how == spelling::in_file) names.clear();
   if (own != nullptr)
-    for (const auto& each : own->entries()) names.push_back(each.what.name);
+    for (const auto& each : own->entries()) names.push_back(each.spec.name);
   for (const auto& each : option_registry()) names.push_back(each.name);
   if (const auto meant = nearest_dotted_name(name, names); !meant.empty())
     return text + "; did you mean '" + spelled(meant, how) + "'?";

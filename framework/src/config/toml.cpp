@@ -40,10 +40,10 @@ std::optional<std::string> list_text(const toml::node& value, const std::string&
 /// The value as option::set takes it.
 std::optional<toml_problem> read_value(const toml::node& value, const std::string& name, option_kind kind,
                                        std::string& into) {
-  const auto text = kind == option_kind::texts ? list_text(value, name) : scalar_text(value);
-  if (kind == option_kind::texts && !text)
+  const auto text = kind == option_kind::string_list ? list_text(value, name) : scalar_text(value);
+  if (kind == option_kind::string_list && !text)
     return toml_problem{value.source(), name + " is a list of texts: " + name + " = [\"...\", \"...\"]"};
-  if (!text || (kind == option_kind::text && value.is_floating_point()))
+  if (!text || (kind == option_kind::string && value.is_floating_point()))
     return toml_problem{value.source(), "a text, a whole number, true or false is wanted here"};
   into = *text;
   return std::nullopt;
@@ -70,7 +70,7 @@ std::optional<toml_problem> read_service(const toml::table& table, const std::st
     // A weight is wrong or right beside the others.
     const auto where = name.starts_with("weights.") ? weights->source() : value.source();
     toml_setting one{service, name, {}, where};
-    if (auto problem = read_value(value, name, option_kind::count, one.value)) return problem;
+    if (auto problem = read_value(value, name, option_kind::integer, one.value)) return problem;
     into.push_back(std::move(one));
     return std::nullopt;
   };
@@ -145,8 +145,8 @@ std::optional<toml_problem> read_program_table(const toml::node& table, const pr
     const auto* known = own.find(key.str());
     if (known == nullptr)
       return toml_problem{value.source(), no_such_option(key.str(), spelling::in_file, &own)};
-    toml_setting one{{}, std::string(known->what.name), {}, value.source()};
-    if (auto problem = read_value(value, one.name, known->what.kind, one.value)) return problem;
+    toml_setting one{{}, std::string(known->spec.name), {}, value.source()};
+    if (auto problem = read_value(value, one.name, known->spec.kind, one.value)) return problem;
     into.push_back(std::move(one));
   }
   return std::nullopt;

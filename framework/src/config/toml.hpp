@@ -2,12 +2,12 @@
 //
 //   [node]                               # the node's own
 //   listen = "127.0.0.1:7000"
-//   [balance]                            # a section's; [balance.ejection], or ejection.first here
-//   ejection.first = "2s"
+//   [balancing]                          # a section's; [balancing.outlier_detection], or
+//   outlier_detection.base_ejection_time here outlier_detection.base_ejection_time = "2s"
 //   [service."shop.Cart"]                # of one service
 //   policy = "consistent_hash"
 //   weights = { cost = 1, load = .5 }    # of the score's terms
-//   hosting.in_flight_max = 64
+//   hosting.max_in_flight = 64
 #pragma once
 
 #include <optional>
@@ -39,7 +39,7 @@ std::string describe_syntax_error(const toml::parse_error& problem);
 
 /// A rule of the option allow with a remark that says where it stands: "... # cluster.toml:4".
 std::string with_place(const toml::value<std::string>& rule);
-/// The tables of options that a file may have besides [service] and [program]: "node", "balance", ...
+/// The tables of options that a file may have besides [service] and [program]: "node", "balancing", ...
 std::vector<std::string> option_table_names();
 /// Appends what the tables of these names in `root` say. Names are checked, values are not.
 std::optional<toml_problem> read_option_tables(const toml::table& root,

@@ -28,7 +28,7 @@ constexpr auto accept_backoff = 100 * kj::MILLISECONDS;
 
 /// Leaves a quarter of the process's file descriptors for links and files.
 std::size_t connection_limit(const options& config) {
-  return std::min(config.connections_max, net::descriptors_max() / 4 * 3);
+  return std::min(config.max_connections, net::descriptors_max() / 4 * 3);
 }
 
 /// A socket whose reads and writes count against a turn_limit, so that a busy client cannot starve others.
@@ -60,7 +60,7 @@ acceptor::acceptor(kj::AsyncIoContext& io, const options& config, const node_int
       config_(config),
       node_(node),
       table_(std::make_shared<connection_table>(connection_limit(config))),
-      budget_(std::make_shared<memory_budget>(config.address_buffer_max, config.buffer_max)),
+      budget_(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address, config.max_buffer_bytes)),
       connections_(*this) {}
 
 void acceptor::add_port(route_set kind, net::owned_fd socket, kj::Own<protocol> handler) {
@@ -114,7 +114,7 @@ void acceptor::admit(port& listener, net::owned_fd socket, const endpoint& peer)
   const auto [accepted, evicted] = table_->add({address, listener.kind}, time_of(timer_));
   if (evicted || !accepted)
     node_.log_throttled("the limit of " + std::to_string(table_->capacity()) +
-                        " connections is reached (gateway.connections_max, or 3/4 of ulimit -n): " +
+                        " connections is reached (gateway.max_connections, or 3/4 of ulimit -n): " +
                         (accepted ? "closed one to admit " : "rejected ") + to_string(peer));
   if (evicted) evict(*evicted);
   if (!accepted) return;

@@ -34,11 +34,11 @@ authenticator::authenticator(const options& config, const node_interface& node, 
   if (config.tokens.empty()) return;
   loaded_version_ = security::file_version(config.tokens);
   const auto text = security::read_trusted_file(tokens_file, config.tokens);
-  if (!text) throw std::runtime_error(text.error().text);
+  if (!text) throw std::runtime_error(text.error().message);
   tokens_ = tokens::parse(*text, config.tokens);
   if (!tokens_.problems().empty()) throw std::runtime_error(tokens_.problems().front());
   if (const auto is_private = security::read_private_file(tokens_file, config.tokens); !is_private)
-    node_.warn(is_private.error().text);
+    node_.warn(is_private.error().message);
 }
 
 // The tokens are always those that the file lists now. Keeping the previous ones after an error would keep a
@@ -50,7 +50,7 @@ void authenticator::reload_tokens() {
   if (version == loaded_version_) return;
   const auto text = security::read_trusted_file(tokens_file, config_.tokens);
   if (!text) {
-    if (loaded_version_) node_.warn(text.error().text + "; all tokens are rejected until this is fixed");
+    if (loaded_version_) node_.warn(text.error().message + "; all tokens are rejected until this is fixed");
     tokens_ = {};
     loaded_version_.reset();
     return;
@@ -69,7 +69,7 @@ result<std::string> authenticator::authenticate(const credentials& presented) {
                  "the gateway accepts only client and operator certificates, not that of " +
                      presented.certified + "; see troupe certs issue --kind"};
   }
-  if (config_.allow_anonymous || (config_.tokens.empty() && config_.client_authority.empty()))
+  if (config_.allow_anonymous || (config_.tokens.empty() && config_.client_ca.empty()))
     return std::string(principal_kind::anonymous);
   if (config_.tokens.empty())
     return error{code::unauthenticated, "this gateway requires a client certificate, over HTTPS"};

@@ -21,7 +21,7 @@ kj::Promise<buffered_call::outcome> buffered_call::send(duration timeout, std::s
     std::size_t bytes;
   };
   auto unsent = spec_.build();
-  if (spec_.safety != rpc::safety::read_only || spec_.params_bytes > memory_budget::small_bytes)
+  if (spec_.idempotency != rpc::idempotency::read_only || spec_.params_bytes > memory_budget::small_bytes)
     spec_.build = nullptr;
   // Both functions run on the node's event loop, so responses cannot pile up while the gateway's thread is
   // busy.
@@ -31,7 +31,7 @@ kj::Promise<buffered_call::outcome> buffered_call::send(duration timeout, std::s
     return arrival{std::move(response), charge->bytes()};
   };
   auto admit = [charge](std::size_t bytes) { return charge->admit(bytes); };
-  return cancellable_call(std::move(unsent).within(timeout).limit_memory(std::move(admit)),
+  return cancellable_call(std::move(unsent).timeout(timeout).limit_memory(std::move(admit)),
                           std::move(receive))
       .then([this](const std::shared_ptr<arrival>& arrived) -> kj::Promise<outcome> {
         if (!arrived->response) return repeat(arrived->bytes);

@@ -29,7 +29,7 @@ class buffered_call {
     /// Builds the call. It is destroyed as soon as it is no longer needed, so it should own the parameters.
     std::function<call<capnp::AnyPointer>()> build;
     std::size_t params_bytes;
-    rpc::safety safety;
+    rpc::idempotency idempotency;
     duration timeout;  // for the whole call, including waits for memory
   };
 

@@ -22,14 +22,14 @@ class call_canceller {
   void watch(pending_call pending) {
     const std::lock_guard lock(mutex_);
     if (has_finished_)
-      pending.let_go();
+      pending.detach();
     else
       pending_.emplace(std::move(pending));
   }
   void finish() {
     const std::lock_guard lock(mutex_);
     has_finished_ = true;
-    if (pending_) pending_->let_go();
+    if (pending_) pending_->detach();
   }
   void cancel() {
     const std::lock_guard lock(mutex_);
@@ -47,7 +47,7 @@ template <class Results, class Response, class Convert>
 auto cancellable_call(call<Results, Response>&& unsent, Convert convert) {
   const auto canceller = std::make_shared<call_canceller>();
   return promised<std::invoke_result_t<Convert, Response>>([&](auto fulfill) {
-           canceller->watch(std::move(unsent).begin([canceller, convert, fulfill](Response response) {
+           canceller->watch(std::move(unsent).start([canceller, convert, fulfill](Response response) {
              canceller->finish();
              fulfill(convert(std::move(response)));
            }));

@@ -56,9 +56,10 @@ inline kj::Promise<bool> wait_for_memory(reservation& memory, std::size_t bytes,
 
 /// The error for data that does not fit into the budget. `consequence` says what became of the call.
 inline error buffers_full(std::size_t bytes, const std::string& consequence) {
-  return {code::resource_exhausted,
-          "the gateway cannot buffer " + std::to_string(bytes) + " more bytes; " + consequence +
-              ". Make fewer large calls at once, or raise gateway.address_buffer_max and gateway.buffer_max"};
+  return {code::resource_exhausted, "the gateway cannot buffer " + std::to_string(bytes) + " more bytes; " +
+                                        consequence +
+                                        ". Make fewer large calls at once, or raise "
+                                        "gateway.max_buffer_bytes_per_address and gateway.max_buffer_bytes"};
 }
 
 }  // namespace troupe::gateway

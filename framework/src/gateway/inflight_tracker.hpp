@@ -17,9 +17,9 @@ namespace troupe::gateway {
 /// For the gateway's thread only. It must outlive the results of `count` and `charge_stream`.
 class inflight_tracker {
  public:
-  /// One address may have nine tenths of `calls_max`, and open streams with requests of `stream_bytes_max`.
-  inflight_tracker(std::size_t calls_max, std::size_t stream_bytes_max)
-      : most_(calls_max), stream_bytes_max_(stream_bytes_max) {}
+  /// One address may have nine tenths of `max_calls`, and open streams with requests of `stream_bytes_max`.
+  inflight_tracker(std::size_t max_calls, std::size_t stream_bytes_max)
+      : most_(max_calls), stream_bytes_max_(stream_bytes_max) {}
 
   /// Why a new call must be rejected: unavailable during a drain, resource_exhausted at the limit.
   std::optional<error> refusal(const client_address& address) const {
@@ -29,11 +29,11 @@ class inflight_tracker {
     if (const auto own = usage_of(calls_, address); own >= most_ - most_ / 10)
       return error{code::resource_exhausted,
                    "this address has " + std::to_string(own) +
-                       " calls in flight, its share of gateway.calls_max; this one was not executed"};
+                       " calls in flight, its share of gateway.max_calls; this one was not executed"};
     if (now_ < most_) return std::nullopt;
     return error{code::resource_exhausted,
                  std::to_string(now_) +
-                     " calls are under way at this gateway (gateway.calls_max); this one was not executed"};
+                     " calls are under way at this gateway (gateway.max_calls); this one was not executed"};
   }
   /// One more, for as long as the result lives.
   auto count(const client_address& address) {
@@ -49,10 +49,11 @@ class inflight_tracker {
   std::optional<error> stream_refusal(const client_address& address, std::size_t bytes) const {
     const auto own = usage_of(stream_bytes_, address);
     if (own == 0 || own + bytes <= stream_bytes_max_) return std::nullopt;
-    return error{code::resource_exhausted,
-                 "the parameters and metadata of this address's open streams would take " +
-                     std::to_string(own + bytes) +
-                     " bytes, more than a quarter of gateway.address_buffer_max; the call was not executed"};
+    return error{
+        code::resource_exhausted,
+        "the parameters and metadata of this address's open streams would take " +
+            std::to_string(own + bytes) +
+            " bytes, more than a quarter of gateway.max_buffer_bytes_per_address; the call was not executed"};
   }
   /// Charges `bytes`, which must be positive, for as long as the result lives.
   auto charge_stream(const client_address& address, std::size_t bytes) {

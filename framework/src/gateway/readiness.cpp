@@ -13,7 +13,7 @@ result<void> readiness_of(const membership::gossip_actor::report& seen, const st
     if (member.name != name) continue;
     if (member.mode != membership::mode::ready)
       return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
-    for (const auto& service : member.document.services)
+    for (const auto& service : member.registration.services)
       if (service.stuck)
         return error{code::unavailable, "service " + service.name + " is stuck on node " + name};
   }
@@ -26,7 +26,7 @@ result<void> service_readiness(const std::vector<membership::member>& members, c
   std::string reasons;
   for (const auto& member : members) {
     if (member.state != membership::state::alive) continue;
-    for (const auto& entry : member.document.services) {
+    for (const auto& entry : member.registration.services) {
       if (entry.name != service) continue;
       if (member.mode == membership::mode::ready && !entry.stuck) return {};
       const std::string reason(entry.stuck ? "stuck" : to_string(member.mode));

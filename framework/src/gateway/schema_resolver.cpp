@@ -20,7 +20,7 @@ std::string_view admin_name() { return admin::AdminService::descriptor().service
 
 error nobody_serves(const std::string& service, const std::vector<membership::member>& all) {
   for (const auto& one : all)
-    for (const auto& offered : one.document.services)
+    for (const auto& offered : one.registration.services)
       if (offered.name == service)
         return {code::unavailable, "nobody serves '" + service + "' now: " + one.name + " is " +
                                        std::string(to_string(one.state))};
@@ -32,11 +32,11 @@ error nobody_serves(const std::string& service, const std::vector<membership::me
 }
 
 std::vector<node_id> serving_nodes(const std::vector<membership::member>& all, std::string_view service) {
-  std::multimap<membership::growth, node_id, std::greater<>> by_growth;
+  std::multimap<membership::interface_revision, node_id, std::greater<>> by_growth;
   for (const auto& one : all)
     if (one.state == membership::state::alive)
-      for (const auto& offered : one.document.services)
-        if (offered.name == service) by_growth.emplace(growth_of(one, service), one.self.node);
+      for (const auto& offered : one.registration.services)
+        if (offered.name == service) by_growth.emplace(interface_revision_of(one, service), one.id.node);
   std::vector<node_id> found;
   for (const auto& [growth, node] : by_growth) found.push_back(node);
   return found;
@@ -48,7 +48,7 @@ std::vector<std::string> services_of(const std::vector<membership::member>& memb
   std::set<std::string> names;
   for (const auto& one : members)
     if (one.state == membership::state::alive)
-      for (const auto& offered : one.document.services)
+      for (const auto& offered : one.registration.services)
         if (offered.name != admin_name()) names.insert(offered.name);
   return {names.begin(), names.end()};
 }
@@ -72,12 +72,12 @@ void schema_resolver::choose(const std::vector<membership::member>& all) {
 void schema_resolver::ask() {
   if (asked_ == serving_.size()) return told_(problem_);
   admin_.describe(service_)
-      .on(serving_[asked_++])
-      .within(answers_within)
+      .to_node(serving_[asked_++])
+      .timeout(answers_within)
       .then([self = shared_from_this()](const auto& told) {
         if (!told) {
           self->problem_ = {code::unavailable, "nobody who serves " + self->service_ +
-                                                   " says what it offers: " + told.error().text};
+                                                   " says what it offers: " + told.error().message};
           return self->ask();
         }
         auto view =

@@ -103,8 +103,8 @@ void server::run(std::vector<listening_port> at, const std::function<void()>& re
   auto drain = kj::newPromiseAndCrossThreadFulfiller<void>();
   shutdown_signal closing(kj::mv(drain.promise));
   health_endpoints monitors(node_, known, timer, closing);
-  inflight_tracker http_calls(how_.calls_max, how_.address_buffer_max / 4);
-  inflight_tracker rpc_calls(how_.calls_max, 0);  // RPC has no streams
+  inflight_tracker http_calls(how_.max_calls, how_.max_buffer_bytes_per_address / 4);
+  inflight_tracker rpc_calls(how_.max_calls, 0);  // RPC has no streams
   // Cap'n Proto detaches RPC calls from their connection, and they refer to the objects above.
   KJ_DEFER(io.waitScope.cancelAllDetached());
   admin_api nodes(node_, timer, closing);
@@ -120,7 +120,8 @@ void server::run(std::vector<listening_port> at, const std::function<void()>& re
   acceptor ports(io, how_, node_);
   for (auto& each : at) ports.add_port(each.what, std::move(each.on.fd), protocol_of(each.what));
   kj::Maybe<trace_export> traces;
-  if (!how_.traces.empty()) traces.emplace(timer, io.provider->getNetwork(), *table, node_, how_.traces);
+  if (!how_.otlp_endpoint.empty())
+    traces.emplace(timer, io.provider->getNetwork(), *table, node_, how_.otlp_endpoint);
   drain_ = kj::mv(drain.fulfiller);
   stop_ = kj::mv(stop.fulfiller);
   ready();

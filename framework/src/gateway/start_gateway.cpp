@@ -35,7 +35,7 @@ node_interface adapt(managed_node& node) {
                 node.gossip().inspect([told = std::move(told)](const membership::gossip_actor::report& seen) {
                   std::vector<named_node> there;
                   for (const auto& one : seen.members)
-                    if (one.state == membership::state::alive) there.push_back({one.name, one.self.node});
+                    if (one.state == membership::state::alive) there.push_back({one.name, one.id.node});
                   told(std::move(there));
                 });
               },

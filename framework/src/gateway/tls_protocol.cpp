@@ -16,17 +16,17 @@ constexpr auto tls_handshake_timeout = 10 * kj::SECONDS;
 
 tls_protocol::tls_protocol(const options& config, const node_interface& node, kj::Timer& timer,
                            kj::Own<protocol> inner)
-    : files_{config.certificate, config.certificate_key, config.client_authority},
+    : files_{config.certificate, config.certificate_key, config.client_ca},
       node_(node),
       timer_(timer),
       inner_(kj::mv(inner)),
       loaded_version_(security::version_of(files_)) {
   if (!files_.authority.empty() && node_.origin.cluster.empty())
     throw std::runtime_error(
-        "gateway.client_authority needs the cluster's name to verify client certificates: set the option "
+        "gateway.client_ca needs the cluster's name to verify client certificates: set the option "
         "cluster");
   auto loaded = net::tls_server_config::read(files_, node_.origin.cluster);
-  if (!loaded) throw std::runtime_error(loaded.error().text);
+  if (!loaded) throw std::runtime_error(loaded.error().message);
   tls_ = std::move(*loaded);
 }
 
@@ -40,7 +40,7 @@ void tls_protocol::reload_if_changed() {
     tls_ = std::move(*loaded);
     loaded_version_ = std::move(version);
     reload_problem_.clear();
-  } else if (std::exchange(reload_problem_, loaded.error().text) != loaded.error().text) {
+  } else if (std::exchange(reload_problem_, loaded.error().message) != loaded.error().message) {
     node_.warn("the gateway keeps its previous certificate: " + reload_problem_);
   }
 }
@@ -48,7 +48,7 @@ void tls_protocol::reload_if_changed() {
 void tls_protocol::log_rejection(const error& reason) {
   if (timer_.now() < next_warning_) return;
   next_warning_ = timer_.now() + 10 * kj::SECONDS;
-  node_.warn("the gateway rejected a client certificate: " + reason.text);
+  node_.warn("the gateway rejected a client certificate: " + reason.message);
 }
 
 kj::Promise<void> tls_protocol::wait_until_untrusted(std::int64_t expiry, std::string trust_anchor) {

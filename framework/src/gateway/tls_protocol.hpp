@@ -17,7 +17,7 @@ namespace troupe::gateway {
 
 class tls_protocol final : public protocol {
  public:
-  /// Uses `certificate`, `certificate_key` and `client_authority` of `config`. `node` and `timer` must
+  /// Uses `certificate`, `certificate_key` and `client_ca` of `config`. `node` and `timer` must
   /// outlive this object. Throws std::runtime_error if the files cannot be used.
   tls_protocol(const options& config, const node_interface& node, kj::Timer& timer, kj::Own<protocol> inner);
 

@@ -10,7 +10,7 @@ void log_event(spdlog::logger& log, const membership::event& what) {
       return log.info("node {} at {} has joined", who.name, where);
     case membership::event_kind::changed:
       return log.debug("node {} at {} is {}, with {} services", who.name, where, to_string(who.mode),
-                       who.document.services.size());
+                       who.registration.services.size());
     case membership::event_kind::suspected:
       return log.warn("node {} at {} is suspected", who.name, where);
     case membership::event_kind::refuted:

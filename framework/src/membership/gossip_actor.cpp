@@ -25,7 +25,7 @@ constexpr duration enter_within = std::chrono::milliseconds(500);
 /// What leaves room for the seal.
 membership::options core_options(const gossip_options& options) {
   auto settings = options.core;
-  if (!options.keys.empty()) settings.packet_bytes_max -= security::sealed_overhead_bytes;
+  if (!options.keys.empty()) settings.max_packet_bytes -= security::sealed_overhead_bytes;
   return settings;
 }
 
@@ -36,11 +36,11 @@ void complain(const std::string& problem, std::string& last, role as, spdlog::lo
 }
 
 time_point next_resolve(const seed_list& seeds, const gossip_options& options) {
-  return seeds.schedule.next(options.core.join_retry, options.periods.resolve_period);
+  return seeds.schedule.next(options.core.join_retry_interval, options.periods.resolve_interval);
 }
 
 time_point silent_from(const runtime::node_context& shared, time_point heard) {
-  return heard + shared.keep_alive.interval + shared.keep_alive.patience;
+  return heard + shared.keep_alive.interval + shared.keep_alive.timeout;
 }
 
 std::vector<membership::member> filtered(const gossip_actor::collaborators& collaborators,
@@ -66,7 +66,7 @@ gossip_actor::gossip_actor(caf::actor_config& config, caf::execution_unit* where
       seal_(keys_.seal()),
       core_(core_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
             runtime::now()),
-      join_handshake_(shared, options.core.members_max),
+      join_handshake_(shared, options.core.max_members),
       streams_(shared, seal_, cluster_, *this),
       seeds_(options.seeds, options.resolve, posting(),
              [this](const seed_list::resolution& outcome) { seeds_resolved(outcome); }) {
@@ -112,7 +112,7 @@ void gossip_actor::receive(std::span<const std::byte> packet, const endpoint& fr
     const auto foreign = what.error().code == code::permission_denied;
     // Once: somebody who sends rubbish should not fill the log as well.
     if (++(foreign ? ignored_packets_.foreign : ignored_packets_.bad) == 1)
-      shared_.log->warn("ignored a packet from {}: {}", to_string(from), what.error().text);
+      shared_.log->warn("ignored a packet from {}: {}", to_string(from), what.error().message);
     return;
   }
   const bool only_away = seal_.settle_rings(*opened, what->from, from, now);
@@ -171,7 +171,7 @@ void gossip_actor::settle(time_point now) {
     for (const auto& note : wanted.notes) shared_.log->warn("{}", note);
     for (const auto& event : wanted.events) {
       log_event(*shared_.log, event);
-      const auto accuser = core_.find(event.subject.accuser);
+      const auto accuser = core_.find(event.subject.reporter);
       history_.note(event, accuser ? accuser->name : std::string(), now);
       if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
     }
@@ -228,7 +228,7 @@ result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
   auto answer = join_handshake_.seen.receive(session, what, now, changed);
   for (const auto& [id, who] : join_handshake_.seen.members())
     if (who.address == session.with() && who.state == membership::state::alive)
-      join_handshake_.seen.heard_from(who.self, silent_from(shared_, now));
+      join_handshake_.seen.heard_from(who.id, silent_from(shared_, now));
   if (!changed.empty() && options_.role == role::observer)
     others_.members_changed(filtered(others_, std::move(changed)));
   return answer;
@@ -239,7 +239,7 @@ void gossip_actor::end_sync(membership::sync_session& session) {
   if (options_.role == role::observer || !join_handshake_.is_looking() || !join_handshake_.seen.made())
     return;
   if (const auto namesake = join_handshake_.find_namesake())
-    streams_.ping(namesake->self, namesake->address);
+    streams_.ping(namesake->id, namesake->address);
   else
     enter();
 }
@@ -256,7 +256,7 @@ void gossip_actor::sync_refused(const endpoint& with, const error& why) {
     if (options_.role == role::observer) observe_again(runtime::now());  // the next one
     return;
   }
-  complain("this node is alone as yet: " + problem->text, last_problem_, options_.role, *shared_.log);
+  complain("this node is alone as yet: " + problem->message, last_problem_, options_.role, *shared_.log);
   // Silence may end; a refusal by all of them does not.
   if (problem->code != code::unavailable) return bar(*problem);
   if (join_handshake_.is_looking() && options_.role == role::member) enter();
@@ -304,7 +304,7 @@ void gossip_actor::enter() {
 }
 
 void gossip_actor::bar(error why) {
-  if (join_handshake_.bar(std::move(why))) others_.barred(join_handshake_.barred()->text);
+  if (join_handshake_.bar(std::move(why))) others_.barred(join_handshake_.barred()->message);
 }
 
 // --- Observing -------------------------------------------------------------------------------------
@@ -402,7 +402,7 @@ void gossip_actor::inspect(std::function<void(report)> take) {
     else
       core_.for_each([&](const membership::member& who) { now.members.push_back(who); });
     std::sort(now.members.begin(), now.members.end(),
-              [](const auto& one, const auto& other) { return one.self.node < other.self.node; });
+              [](const auto& one, const auto& other) { return one.id.node < other.id.node; });
     now.members = filtered(others_, std::move(now.members));
     now.joined = has_joined();
     now.isolated = core_.isolated();
@@ -421,17 +421,17 @@ void gossip_actor::inspect(std::function<void(report)> take) {
                    {"gossip_bad_packets", ignored_packets_.bad},
                    {"gossip_syncs", counted.syncs},
                    {"gossip_sync_bytes", counted.sync_bytes},
-                   {"gossip_refused_syncs", counted.refused_syncs},
+                   {"gossip_rejected_syncs", counted.rejected_syncs},
                    {"gossip_dropped_members", counted.dropped_members},
-                   {"gossip_dropped_news", counted.dropped_news},
-                   {"gossip_dropped_relays", counted.dropped_relays},
-                   {"gossip_limited_accusations", counted.limited_accusations},
-                   {"gossip_doubted_accusations", counted.doubted_accusations},
+                   {"gossip_dropped_broadcasts", counted.dropped_broadcasts},
+                   {"gossip_dropped_indirect_pings", counted.dropped_indirect_pings},
+                   {"gossip_suspicions_rate_limited", counted.suspicions_rate_limited},
+                   {"gossip_suspicions_untrusted", counted.suspicions_untrusted},
                    {"gossip_stalls", counted.stalls},
                    {"gossip_isolations", counted.isolations},
-                   {"gossip_postponed_verdicts", counted.postponed_verdicts},
-                   {"gossip_stream_pings", counted.stream_pings},
-                   {"gossip_stream_rescues", counted.stream_rescues}};
+                   {"gossip_deferred_deaths", counted.deferred_deaths},
+                   {"gossip_tcp_fallback_pings", counted.tcp_fallback_pings},
+                   {"gossip_tcp_fallback_acks", counted.tcp_fallback_acks}};
     streams_.count(now.counted);
     seal_.count(now.counted);
     take(std::move(now));

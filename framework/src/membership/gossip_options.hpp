@@ -31,7 +31,7 @@ struct gossip_options {
   /// Gives the addresses behind "host:port". It may block; it is called in a thread of its own, which the
   /// node does not wait for when it ends.
   std::function<result<std::vector<endpoint>>(const std::string& name)> resolve = net::resolve;
-  asking_periods periods;
+  discovery_options periods;
 };
 
 }  // namespace troupe::membership

@@ -16,8 +16,8 @@ namespace troupe::membership {
 
 class join_handshake {
  public:
-  join_handshake(const runtime::node_context& shared, std::size_t members_max)
-      : seen(members_max), shared_(shared) {}
+  join_handshake(const runtime::node_context& shared, std::size_t max_members)
+      : seen(max_members), shared_(shared) {}
 
   /// The cluster from outside.
   membership::observer_view seen;

@@ -27,7 +27,7 @@ keyring_manager::keyring_manager(const runtime::node_context& shared, const goss
       // An observer comes and goes: the file is a member's, which keeps it itself.
       file_(options.role == role::member ? options.keyring : std::string()),
       changed_(options.ring_changed),
-      seal_(shared.self, shared.name, shared.cluster, options.keys, options.core.members_max, *this) {
+      seal_(shared.self, shared.name, shared.cluster, options.keys, options.core.max_members, *this) {
   if (options.plainly_too) seal_.take_plain();
   look_at_age();
 }
@@ -78,7 +78,7 @@ void keyring_manager::keep() {
   writing_ = writing::busy;
   const auto write = [this, file = file_, ring = seal_.keys(), later = later_] {
     const auto written = security::write_ring_file(file, ring);
-    later([this, problem = written ? std::string() : written.error().text] {
+    later([this, problem = written ? std::string() : written.error().message] {
       write_problem_ = problem;
       if (!problem.empty()) shared_.log->error("{}: this node would come back with its old keys", problem);
       if (std::exchange(writing_, writing::idle) == writing::busy_and_outdated) keep();

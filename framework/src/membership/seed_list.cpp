@@ -60,7 +60,7 @@ void seed_list::resolve() {
       if (addresses)
         outcome.found.insert(outcome.found.end(), addresses->begin(), addresses->end());
       else
-        outcome.problems.push_back(addresses.error().text);
+        outcome.problems.push_back(addresses.error().message);
     }
     later([this, outcome = std::move(outcome)] {
       resolving_ = false;
@@ -80,11 +80,11 @@ void seed_list::resolve() {
 
 void seed_list::failed(const endpoint& which, const error& why) {
   if (std::find(addresses_.begin(), addresses_.end(), which) == addresses_.end()) return;
-  failures_.insert_or_assign(which,
-                             why.code == code::unavailable
-                                 ? error{why.code, "nobody answers at " + to_string(which) + " (" + why.text +
-                                                       "): check the address, and that the node runs"}
-                                 : error{why.code, to_string(which) + " refuses this node: " + why.text});
+  failures_.insert_or_assign(
+      which, why.code == code::unavailable
+                 ? error{why.code, "nobody answers at " + to_string(which) + " (" + why.message +
+                                       "): check the address, and that the node runs"}
+                 : error{why.code, to_string(which) + " refuses this node: " + why.message});
 }
 
 std::optional<error> seed_list::problem() const {
@@ -95,7 +95,7 @@ std::optional<error> seed_list::problem() const {
   if (refused == failures_.end()) return failures_.begin()->second;
   // Whoever is silent now may take this node in.
   const bool by_all = std::none_of(failures_.begin(), failures_.end(), is_silent);
-  return error{by_all ? refused->second.code : code::unavailable, refused->second.text};
+  return error{by_all ? refused->second.code : code::unavailable, refused->second.message};
 }
 
 void seed_list::take(resolution outcome) {

@@ -69,7 +69,7 @@ void sync_streams::begin(endpoint with, identity pinged, duration within) {
                          : shared_.connector.dial(with, *this);
   if (!connecting) {
     ++(is_ping ? counted_.failed_pings : counted_.failed);
-    shared_.log->debug("no stream to {}: {}", to_string(with), connecting.error().text);
+    shared_.log->debug("no stream to {}: {}", to_string(with), connecting.error().message);
     if (is_ping) return party_.stream_pinged(pinged, party::answered::no);
     party_.exchange_failed();
     if (!full) party_.sync_refused(with, connecting.error());
@@ -93,7 +93,7 @@ void sync_streams::on_open(net::connection& which) {
 void sync_streams::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
   auto& on = dialled_.at(which.tag);
   for (auto& frame : frames) {
-    if (const auto read = read_frame(on, std::move(frame)); !read) which.close(read.error().text);
+    if (const auto read = read_frame(on, std::move(frame)); !read) which.close(read.error().message);
     if (which.state() != net::connection::phase::open) break;
   }
   party_.settle();
@@ -117,7 +117,7 @@ void sync_streams::read_welcome(dialled& on, const wire::message& answer) {
       said ? wire::agree(*said, shared_.introduction(), on.connection->named()) : said.error();
   if (!agreed) {
     on.why = agreed.error();
-    return on.connection->close("it refused this node: " + agreed.error().text);
+    return on.connection->close("it refused this node: " + agreed.error().message);
   }
   on.welcomed = true;
   party_.welcomed(said->cluster);
@@ -125,7 +125,7 @@ void sync_streams::read_welcome(dialled& on, const wire::message& answer) {
   on.sealed.is_plain = on.connection->proven() == net::proof::none;
   if (on.pinged.node) {
     if (said->from != on.pinged) return on.connection->close("another process answers there");
-    if (!agreed->has(wire::feature::presence)) return on.connection->close("it proves no presence");
+    if (!agreed->has(wire::feature::sync_pings)) return on.connection->close("it proves no presence");
     (void)send(on, party_.ask_presence(on.pinged));
     return;
   }
@@ -154,7 +154,7 @@ result<membership::sync_message> sync_streams::open(security::gossip_encryption:
   auto what = membership::decode_sync(*opened, cluster_);
   const bool proves =
       what && (what->kind == membership::sync_kind::ping || what->kind == membership::sync_kind::pong);
-  if (proves && !shared_.features.has(wire::feature::presence))
+  if (proves && !shared_.features.has(wire::feature::sync_pings))
     return error{code::unimplemented, "this node neither asks for presence nor proves it"};
   return what;
 }
@@ -165,7 +165,7 @@ void sync_streams::take(dialled& on, std::span<const std::byte> bytes) {
   if (!what) {
     ++counted_.bad_messages;
     on.why = what.error();
-    return on.connection->close(what.error().text);
+    return on.connection->close(what.error().message);
   }
   if (on.pinged.node) {
     on.done = what->kind == membership::sync_kind::pong && what->from == on.pinged;
@@ -175,7 +175,7 @@ void sync_streams::take(dialled& on, std::span<const std::byte> bytes) {
   const auto answer = party_.receive_sync(*on.session, *what);
   if (!answer) {
     ++counted_.bad_messages;
-    return on.connection->close(answer.error().text);
+    return on.connection->close(answer.error().message);
   }
   if (*answer && !send(on, **answer)) return;
   if (!on.session->done()) return;
@@ -216,7 +216,7 @@ void sync_streams::on_closed(net::connection& which, const std::string& why) {
 void sync_streams::serve(std::uint64_t stream, const std::optional<principal>& shown,
                          std::span<const std::byte> message, const reply& say) {
   if (!served_.contains(stream) && served_.size() >= served_max) {
-    ++counted_.turned_away;
+    ++counted_.rejected;
     return say({}, std::to_string(served_max) + " syncs are under way here, and there may be no more");
   }
   auto& on = served_[stream];
@@ -224,7 +224,7 @@ void sync_streams::serve(std::uint64_t stream, const std::optional<principal>& s
     auto session = party_.serve_sync();
     if (!session) {
       served_.erase(stream);
-      return say({}, session.error().text);
+      return say({}, session.error().message);
     }
     on.session.emplace(std::move(*session));
     on.sealed = seal_.serve();
@@ -239,7 +239,7 @@ void sync_streams::serve(std::uint64_t stream, const std::optional<principal>& s
                    : result<std::optional<membership::sync_message>>(what.error());
   if (!next) {
     ++counted_.bad_messages;
-    say(std::move(last_words), next.error().text);
+    say(std::move(last_words), next.error().message);
   } else if (*next) {
     auto bytes = seal_.seal(on.sealed, membership::encode(**next, cluster_));
     say(std::move(bytes), {});
@@ -288,10 +288,10 @@ void sync_streams::close_all(const std::string& why) {
 }
 
 void sync_streams::count(event_counts& into) const {
-  into.insert(into.end(), {{"gossip_broken_syncs", counted_.bad_messages},
-                           {"gossip_turned_away_syncs", counted_.turned_away},
-                           {"gossip_failed_exchanges", counted_.failed},
-                           {"gossip_failed_stream_pings", counted_.failed_pings}});
+  into.insert(into.end(), {{"gossip_malformed_syncs", counted_.bad_messages},
+                           {"gossip_rejected_sync_connections", counted_.rejected},
+                           {"gossip_failed_syncs", counted_.failed},
+                           {"gossip_failed_tcp_fallback_pings", counted_.failed_pings}});
 }
 
 }  // namespace troupe::membership

@@ -124,7 +124,7 @@ class sync_streams final : public net::connection::owner {
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, served> served_;
   struct {
-    std::uint64_t failed = 0, failed_pings = 0, bad_messages = 0, turned_away = 0;
+    std::uint64_t failed = 0, failed_pings = 0, bad_messages = 0, rejected = 0;
   } counted_;
 };
 

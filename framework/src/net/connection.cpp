@@ -33,7 +33,7 @@ constexpr std::size_t items_unreported_bytes = 16u << 10;
 }  // namespace
 
 connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes,
-                       const endpoint& peer, owner& told, const link_limits& limits,
+                       const endpoint& peer, owner& told, const connection_limits& limits,
                        wire::frame_splitter::sender who)
     : watched_fd(loop, std::move(fd)),
       loop_(loop),
@@ -95,7 +95,7 @@ void connection::establish() {
 void connection::read_some() {
   const auto until = received_bytes_ + bytes_per_event;
   while (reading_ && (received_bytes_ < until || connection_->holds_bytes())) {
-    const auto space = splitter_.space();
+    const auto space = splitter_.read_buffer();
     const auto got = connection_->read(space);
     switch (got.outcome) {
       case io_result::status::want_read:
@@ -113,7 +113,7 @@ void connection::read_some() {
     }
     received_bytes_ += got.bytes;
     loop_.note_received(got.bytes);
-    const auto split = splitter_.filled(got.bytes, frames_);
+    const auto split = splitter_.commit(got.bytes, frames_);
     if (!frames_.empty() && !(loop_.has_faults() && loop_.faults().hold(*this, frames_))) deliver(frames_);
     frames_.clear();
     if (!split) return refuse_bytes(split.error());
@@ -123,9 +123,9 @@ void connection::read_some() {
 }
 
 void connection::refuse_bytes(const error& why) {
-  failed_to_open_ = splitter_.is_of_stranger();
-  for (const char each : splitter_.last_words()) out_.push_back(static_cast<std::byte>(each));
-  close(why.text);
+  failed_to_open_ = splitter_.is_handshake_pending();
+  for (const char each : splitter_.error_reply()) out_.push_back(static_cast<std::byte>(each));
+  close(why.message);
 }
 
 connection::sent connection::send(capnp::MessageBuilder& message, when_full policy) {
@@ -136,7 +136,7 @@ connection::sent connection::send(capnp::MessageBuilder& message, when_full poli
   catch_up_later();
   // What one turn sends may be more than the high-water mark: only what the kernel leaves here counts.
   const auto waiting = short_bytes();
-  if (policy == when_full::refuse && waiting > limits_.high_water && !waits_to_write()) flush();
+  if (policy == when_full::refuse && waiting > limits_.high_watermark && !waits_to_write()) flush();
   if (!waits_to_write() && waiting >= early_bytes && !has_parts()) (void)write_some();
   note_queue();
   return sent::yes;
@@ -174,7 +174,7 @@ void connection::drop_stream(std::uint64_t stream) {
 }
 
 void connection::introduced(wire::feature_set agreed) {
-  splitter_.introduced(agreed);
+  splitter_.complete_handshake(agreed);
   takes_chunks_ = agreed.has(wire::feature::chunks);
 }
 
@@ -210,7 +210,7 @@ io_result connection::write_some() {
   }
   if (out_.empty()) {
     if (out_.capacity() > output_kept_bytes) out_.shrink_to_fit();
-  } else if (written_ > limits_.low_water) {
+  } else if (written_ > limits_.low_watermark) {
     out_.erase(out_.begin(), out_.begin() + static_cast<std::ptrdiff_t>(written_));
     written_ = 0;
   }
@@ -264,17 +264,17 @@ void connection::note_queue() {
   report_output_held();
   const auto waiting = short_bytes();
   const auto parts = long_.bytes() + streams_.bytes();
-  if (!congested_ && (waiting > limits_.high_water || parts > limits_.long_high_water)) {
+  if (!congested_ && (waiting > limits_.high_watermark || parts > limits_.chunked_high_watermark)) {
     congested_ = true;
     owner_.on_congestion(*this, owner::congestion::begins);
-  } else if (congested_ && waiting <= limits_.low_water && parts <= limits_.long_high_water / 2) {
+  } else if (congested_ && waiting <= limits_.low_watermark && parts <= limits_.chunked_high_watermark / 2) {
     congested_ = false;
     owner_.on_congestion(*this, owner::congestion::over);
   }
 }
 
 void connection::note_unfinished() {
-  const auto now = splitter_.unfinished();
+  const auto now = splitter_.partial_bytes();
   const auto told = now > unfinished_few ? now : 0;
   if (phase_ == phase::open && told != std::exchange(reported_.unfinished, told))
     owner_.on_unfinished(*this, told);

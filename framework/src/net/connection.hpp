@@ -16,7 +16,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/net/link_limits.hpp>
+#include <troupe/net/connection_limits.hpp>
 #include <troupe/wire/features.hpp>
 #include <troupe/wire/frame.hpp>
 
@@ -55,7 +55,7 @@ class connection final : public watched_fd {
 
   /// Made by a connector. `bytes` reads and writes `fd`.
   connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes, const endpoint& peer,
-             owner& told, const link_limits& limits, wire::frame_splitter::sender who);
+             owner& told, const connection_limits& limits, wire::frame_splitter::sender who);
   ~connection() override;
 
   /// Establishes the connection, then reads. Once.
@@ -94,7 +94,7 @@ class connection final : public watched_fd {
   std::int64_t proof_ends() const { return connection_->proof_ends(); }
   /// Its owner knows who the peer is, and what it speaks: an accepted link takes no long frames before.
   void introduced(wire::feature_set agreed);
-  bool is_of_stranger() const { return splitter_.is_of_stranger(); }
+  bool is_of_stranger() const { return splitter_.is_handshake_pending(); }
 
   /// A paused link leaves its bytes to the kernel, and so the peer's to the peer.
   void pause_reading();
@@ -161,7 +161,7 @@ class connection final : public watched_fd {
   std::unique_ptr<transport_socket> connection_;
   endpoint peer_;
   owner& owner_;
-  link_limits limits_;
+  connection_limits limits_;
   phase phase_ = phase::opening;
   bool reading_ = false;
   bool read_wants_write_ = false;

@@ -8,11 +8,11 @@
 
 namespace troupe::net {
 
-connector::connector(event_loop& loop, const link_limits& limits, connection_factory make)
+connector::connector(event_loop& loop, const connection_limits& limits, connection_factory make)
     : loop_(loop), limits_(limits), make_(std::move(make)) {}
 
 result<std::unique_ptr<connection>> connector::dial(const endpoint& to, connection::owner& told) const {
-  if (limits_.nearby)
+  if (limits_.unix_sockets)
     if (auto near = connect_nearby(to)) return make_link(std::move(*near), side::dialling, to, told);
   auto connecting = os_interface::here().connect(to);
   if (!connecting) return connecting.error();
@@ -33,9 +33,10 @@ std::unique_ptr<connection> connector::make_link(owned_fd fd, side which, const 
   using sender = wire::frame_splitter::sender;
   auto bytes = make_(fd.get(), which, peer);
   auto limits = limits_;
-  if (which == side::dialling) limits.long_high_water = std::numeric_limits<std::size_t>::max();
-  return std::make_unique<connection>(loop_, std::move(fd), std::move(bytes), peer, told, limits,
-                                      which == side::accepting ? sender::stranger : sender::known);
+  if (which == side::dialling) limits.chunked_high_watermark = std::numeric_limits<std::size_t>::max();
+  return std::make_unique<connection>(
+      loop_, std::move(fd), std::move(bytes), peer, told, limits,
+      which == side::accepting ? sender::handshake_pending : sender::established);
 }
 
 }  // namespace troupe::net

@@ -9,7 +9,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/net/link_limits.hpp>
+#include <troupe/net/connection_limits.hpp>
 
 #include "net/connection.hpp"
 #include "net/event_loop.hpp"
@@ -27,7 +27,7 @@ class connector {
       std::function<std::unique_ptr<transport_socket>(int fd, side which, const endpoint& peer)>;
 
   /// `loop` outlives the connector. Plain TCP unless said otherwise.
-  connector(event_loop& loop, const link_limits& limits, connection_factory make = make_tcp_connection);
+  connector(event_loop& loop, const connection_limits& limits, connection_factory make = make_tcp_connection);
 
   /// A link to `to`, not yet started: `told` hears of its opening, or of why there is none. Errors:
   /// unavailable.
@@ -43,7 +43,7 @@ class connector {
                                         connection::owner& told) const;
 
   event_loop& loop_;
-  link_limits limits_;
+  connection_limits limits_;
   connection_factory make_;
 };
 

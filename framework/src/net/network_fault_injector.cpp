@@ -29,8 +29,9 @@ std::string name_in_hello(const wire::frame& first) {
 network_fault_injector::network_fault_injector(event_loop& loop)
     : loop_(loop), random_(to_micros(now().time_since_epoch())) {}
 
-void network_fault_injector::set(const std::string& name, const endpoint& address, const link_fault& what) {
-  if (what == link_fault{}) return end(name);
+void network_fault_injector::set(const std::string& name, const endpoint& address,
+                                 const network_fault& what) {
+  if (what == network_fault{}) return end(name);
   ways_[name] = {address, what};
   arm();
 }
@@ -38,12 +39,12 @@ void network_fault_injector::set(const std::string& name, const endpoint& addres
 void network_fault_injector::end(std::string_view names) {
   std::erase_if(ways_, [names](const auto& each) { return matches(names, each.first); });
   for (auto& held : links_)
-    if (fault_of(held.of->peer_name, held.of->peer()) == link_fault{})
+    if (fault_of(held.of->peer_name, held.of->peer()) == network_fault{})
       for (auto& each : held.batches) each.due = {};
   arm();
 }
 
-link_fault network_fault_injector::fault_of(const std::string& name, const endpoint& from) const {
+network_fault network_fault_injector::fault_of(const std::string& name, const endpoint& from) const {
   for (const auto& [whose, each] : ways_)
     if (whose == name || each.from == from) return each.fault;
   return {};

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include <troupe/net/link_fault.hpp>
+#include <troupe/net/network_fault.hpp>
 
 #include "net/connection.hpp"
 #include "net/datagram_socket.hpp"
@@ -26,7 +26,7 @@ class network_fault_injector {
   explicit network_fault_injector(event_loop& loop);
 
   /// Of the way from the node of that name and address, in place of the one before. An empty fault ends it.
-  void set(const std::string& name, const endpoint& address, const link_fault& what);
+  void set(const std::string& name, const endpoint& address, const network_fault& what);
   /// Of the nodes whose names match the pattern.
   void end(std::string_view names);
 
@@ -41,7 +41,7 @@ class network_fault_injector {
  private:
   struct way {
     endpoint from;
-    link_fault fault;
+    network_fault fault;
   };
   struct batch {
     time_point due;
@@ -59,8 +59,8 @@ class network_fault_injector {
     endpoint from;
   };
 
-  link_fault fault_of(const std::string& name, const endpoint& from) const;
-  bool loses(const link_fault& by) { return random_.below(100) < by.drop_percent; }
+  network_fault fault_of(const std::string& name, const endpoint& from) const;
+  bool loses(const network_fault& by) { return random_.below(100) < by.drop_percent; }
   held_link* find(const connection& which);
   time_point due_of(const held_link& held) const;
   void deliver_due();

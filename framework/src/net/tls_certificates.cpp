@@ -37,7 +37,8 @@ result<certified_peer> identify_peer(const SSL& session) {
     return error{code::unauthenticated, "it has no verified certificate"};
   auto identity = security::principal_of(*sk_X509_value(chain, 0));
   if (!identity)
-    return error{code::unauthenticated, "its certificate has no valid SPIFFE ID: " + identity.error().text};
+    return error{code::unauthenticated,
+                 "its certificate has no valid SPIFFE ID: " + identity.error().message};
   certified_peer peer{std::move(*identity), INT64_MAX};
   for (int i = 0; i < sk_X509_num(chain); ++i)
     peer.expires = std::min(peer.expires, security::end_of(*sk_X509_value(chain, i)));

@@ -38,7 +38,7 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   if (const auto loaded = present_certificate(*context, *own); !loaded)
-    return error{loaded.error().code, "the certificate " + files.certificate + ": " + loaded.error().text};
+    return error{loaded.error().code, "the certificate " + files.certificate + ": " + loaded.error().message};
   if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(context))) <= 0)
     return error{code::invalid_argument, "the certificate " + files.certificate + " has expired; renew it"};
   if (files.authority.empty()) return config;
@@ -85,7 +85,7 @@ result<bool> tls_server_session::handshake() {
   auto peer = identify_peer(*session_);
   if (!peer) return peer.error();
   if (const auto same = check_same_cluster(peer->identity, cluster_); !same)
-    return error{code::unauthenticated, same.error().text};
+    return error{code::unauthenticated, same.error().message};
   peer_ = std::move(*peer);
   return true;
 }

@@ -135,7 +135,7 @@ io_result tls_transport_socket::shake_hands() {
   if (said.outcome != status::ok) return said;
   if (const auto shown = take_proof(); !shown) {
     note_refusal();
-    return fail(shown.error().text);
+    return fail(shown.error().message);
   }
   now_ = phase::open;
   // What came with the end of the handshake is in OpenSSL's hands, and no longer in the kernel's.

@@ -61,12 +61,12 @@ void certificate_watch::reload() {
   auto read = security::read_credentials(files_);
   std::string problem;
   if (!read)
-    problem = read.error().text;
+    problem = read.error().message;
   else if (read->who != who_)
     problem = "the certificate " + files_.certificate + " is that of " + to_string(read->who) + " now";
   else if (const auto counts = security::check(*read, static_cast<std::int64_t>(runtime::wall_seconds()));
            !counts)
-    problem = "nobody would take the certificate " + files_.certificate + ": " + counts.error().text;
+    problem = "nobody would take the certificate " + files_.certificate + ": " + counts.error().message;
   else if (!is_believed(*read))
     problem = "the certificate " + files_.certificate +
               " is of an authority that this node did not believe until now, as those will not that have not "

@@ -52,8 +52,8 @@ std::string value_of(const char* variable) {
 
 result<security::keyring> make_ring(const node_options& options) {
   security::keyring made;
-  const auto given = security::key::parse(options.gossip_key);
-  if (!given) return error{given.error().code, "option gossip-key: " + given.error().text};
+  const auto given = security::key::parse(options.cluster_key);
+  if (!given) return error{given.error().code, "option cluster-key: " + given.error().message};
   if (const auto installed = made.install(*given); !installed) return installed.error();
   if (!options.keyring.empty())
     if (const auto written = security::write_ring_file(options.keyring, made); !written)
@@ -82,16 +82,16 @@ fs::path keyring_by_port(const fs::path& folder, std::uint16_t port) {
 fs::path operator_certificate(const fs::path& folder) { return folder / "certificates" / "operator.pem"; }
 
 result<security::keyring> load_keys(node_options& options) {
-  if (options.keyring.empty() && options.gossip_key.empty()) {
+  if (options.keyring.empty() && options.cluster_key.empty()) {
     options.keyring = value_of(keyring_variable);
-    options.gossip_key = value_of(key_variable);
+    options.cluster_key = value_of(key_variable);
   }
   if (!options.keyring.empty()) {
     // What the file says counts: it knows of changes since the key was written down elsewhere.
     auto kept = security::read_ring_file(options.keyring);
-    if (kept || kept.error().code != code::not_found || options.gossip_key.empty()) return kept;
+    if (kept || kept.error().code != code::not_found || options.cluster_key.empty()) return kept;
   }
-  if (!options.gossip_key.empty()) return make_ring(options);
+  if (!options.cluster_key.empty()) return make_ring(options);
   const auto here = find_local_secrets(options.join).keyring;
   return here.empty() ? security::keyring() : security::read_ring_file(here.string());
 }
@@ -118,7 +118,7 @@ result<std::optional<security::credentials>> load_certificate(node_options& opti
         "keyring"};
   if (const auto counts = security::check(*read, static_cast<std::int64_t>(runtime::wall_seconds())); !counts)
     return error{counts.error().code,
-                 "nobody takes the certificate " + options.trust.certificate + ": " + counts.error().text};
+                 "nobody takes the certificate " + options.trust.certificate + ": " + counts.error().message};
   const auto& who = read->who;
   if (is_member && options.name.empty()) options.name = who.name;
   if (is_member && options.cluster.empty()) options.cluster = who.cluster;
@@ -133,12 +133,11 @@ result<std::optional<security::credentials>> load_certificate(node_options& opti
 
 result<void> may_listen(const node_options& options, const security::keyring& keys) {
   const auto listening = parse_endpoint(options.listen);
-  if (!keys.empty() || options.trust.privacy == privacy::waived || (listening && listening->is_loopback()))
-    return {};
+  if (!keys.empty() || options.trust.insecure || (listening && listening->is_loopback())) return {};
   return error{code::failed_precondition,
                "a node that listens on " + options.listen +
                    " needs the cluster's key, or whoever reaches it could read, call and stop what is there: "
-                   "`troupe keys new FILE` makes one for the option keyring (or say --insecure true)"};
+                   "`troupe keyring new FILE` makes one for the option keyring (or say --insecure true)"};
 }
 
 }  // namespace troupe

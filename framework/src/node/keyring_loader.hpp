@@ -17,7 +17,7 @@ inline security::certificate_files certificate_files_of(const trust_options& tru
   return {trust.certificate, trust.certificate_key, trust.certificate_authority};
 }
 
-/// The keyring's where there is that file; else `gossip_key`, for which the file is made where one is named.
+/// The keyring's where there is that file; else `cluster_key`, for which the file is made where one is named.
 /// Where neither option is set, they are taken from their variables; without those, and where the node joins
 /// others on this machine that `troupe up` started from this folder, the keys are theirs. Else none. Errors:
 /// those of security::read_ring_file, write_ring_file and security::key::parse.

@@ -69,7 +69,7 @@ node node::join(const std::string& seed, node_options options) {
                                                 ": check the address, and that the node runs"});
     runtime::sleep_for(join_poll);
   }
-  joined.ready();
+  joined.mark_ready();
   return joined;
 }
 
@@ -78,14 +78,14 @@ node connect(const std::string& address, node_options options) {
   return node::join(address, std::move(options));
 }
 
-void node::host_made(const interface_descriptor& interface, const hosting& how,
+void node::host_made(const interface_descriptor& interface, const service_config& how,
                      std::function<std::unique_ptr<service>()> make) {
   if (const auto problem = obstacle(*impl_)) throw start_error(*problem);
   if (const auto hosted = impl_->host(interface, how, std::move(make)); !hosted)
     throw start_error(hosted.error());
 }
 
-void node::host_actors(const interface_descriptor& interface, const hosting& how,
+void node::host_actors(const interface_descriptor& interface, const service_config& how,
                        std::shared_ptr<storage::store> store, actor_class actors) {
   if (const auto problem = obstacle(*impl_)) throw start_error(*problem);
   if (const auto hosted = impl_->actors.host(*impl_, interface, how, std::move(store), std::move(actors));
@@ -95,7 +95,7 @@ void node::host_actors(const interface_descriptor& interface, const hosting& how
 
 std::shared_ptr<router::channel> node::port() const { return impl_->port; }
 
-void node::ready() {
+void node::mark_ready() {
   if (!impl_->stopped()) impl_->ready();
 }
 
@@ -128,7 +128,7 @@ result<void> node::set_policy(std::string_view service, balancing::policy_kind k
   });
 }
 
-result<void> node::use_policy(std::string_view service, std::unique_ptr<balancing::policy> own) {
+result<void> node::set_policy(std::string_view service, std::unique_ptr<balancing::policy> own) {
   if (const auto problem = obstacle(*impl_)) return *problem;
   if (!own) return error{code::invalid_argument, "there is no policy in that pointer"};
   return ask_actor<result<void>>(
@@ -166,7 +166,7 @@ const endpoint* node::metrics_address() const {
 
 identity node::self() const { return impl_->shared->self; }
 
-bool node::is_private() const { return impl_->shared->is_private; }
+bool node::is_encrypted() const { return impl_->shared->is_private; }
 
 const std::vector<std::string>& node::arguments() const {
   impl_->arguments_read = true;
@@ -181,7 +181,7 @@ std::size_t node::stop() {
   return impl_->stop();
 }
 
-void node::when_asked_to_stop(const std::function<void(const std::string& why)>& what) {
+void node::on_shutdown_request(const std::function<void(const std::string& why)>& what) {
   std::string why;
   {
     const std::lock_guard lock(impl_->mutex);

@@ -106,9 +106,9 @@ access_explanation node_authorization::explain(std::string_view principal, const
 void node_authorization::filter_services(membership::member& member) {
   if (!certified_) return;
   // A connection proves the member's id. Its name comes from gossip, and counts only if it matches the id.
-  const bool name_is_genuine = member.self.node == node_id_of(certified_->cluster, member.name);
+  const bool name_is_genuine = member.id.node == node_id_of(certified_->cluster, member.name);
   const auto node = name_is_genuine ? "node:" + member.name : std::string();
-  std::erase_if(member.document.services, [&](const membership::service_entry& service) {
+  std::erase_if(member.registration.services, [&](const membership::service_entry& service) {
     if (policy_->may_serve(node, service.name)) return false;
     if (reported_members_.size() < reported_members_max && reported_members_.insert(member.name).second)
       log_->warn(

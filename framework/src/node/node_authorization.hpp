@@ -36,7 +36,7 @@ class node_authorization {
   /// Warns about rules that match nothing here but nearly do. A typo leaves a method unprotected.
   void warn_about_misspelled_rules(const std::map<std::string, const interface_descriptor*>& services) const;
 
-  /// What the rules say about `principal` calling a method; for `troupe can`.
+  /// What the rules say about `principal` calling a method; for `troupe can-i`.
   access_explanation explain(std::string_view principal, const std::string& service,
                              const method_descriptor& method) const;
 

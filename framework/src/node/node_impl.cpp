@@ -49,10 +49,10 @@ node_id id_of(const node_options& options, const std::optional<security::credent
 /// Translates a gossip member into the router's view of a node. Neither module depends on the other.
 router::node_change node_change_of(const membership::member& who) {
   router::node_view view;
-  view.self = who.self;
+  view.self = who.id;
   view.name = who.name;
   view.address = to_string(who.address);
-  view.zone = who.document.zone;
+  view.zone = who.registration.zone;
   // Only what is certain excludes a node: a wrong suspicion must be cheap.
   const auto gone = who.state == membership::state::dead || who.state == membership::state::left;
   view.status = gone                                     ? router::node_status::gone
@@ -60,7 +60,7 @@ router::node_change node_change_of(const membership::member& who) {
                                                          : router::node_status::serving;
   view.suspected = who.state == membership::state::suspect;
   view.degraded = who.degraded || who.worker_lag > 0;
-  for (const auto& service : who.document.services)
+  for (const auto& service : who.registration.services)
     view.services.push_back({service.name, service.weight, service.methods});
   return {std::move(view), who.address};
 }
@@ -94,17 +94,17 @@ std::vector<gateway::listening_port> listen_for_http(const gateway::options& wan
                                                 " needs the gateway, but this program was built without it; "
                                                 "link it with troupe::gateway (pkg-config: troupe-gateway)"});
   };
-  if (!wanted.traces.empty()) require_gateway("traces");
+  if (!wanted.otlp_endpoint.empty()) require_gateway("otlp_endpoint");
   const auto open = [&](const char* option, const std::string& where, gateway::route_set what) {
     if (where.empty()) return;
     require_gateway(option);
     auto made = net::listen_by_tcp(parse_endpoint(where).value());
-    if (!made) throw start_error({made.error().code, std::string(option) + ": " + made.error().text});
+    if (!made) throw start_error({made.error().code, std::string(option) + ": " + made.error().message});
     ports.push_back({std::move(*made), what});
   };
   open("gateway.listen", wanted.listen, gateway::route_set::calls);
-  open("gateway.rpc", wanted.rpc, gateway::route_set::rpc);
-  open("metrics", wanted.metrics, gateway::route_set::monitoring);
+  open("gateway.rpc_listen", wanted.rpc_listen, gateway::route_set::rpc);
+  open("metrics_listen", wanted.metrics_listen, gateway::route_set::monitoring);
   return ports;
 }
 
@@ -137,12 +137,12 @@ node_impl::node_impl(node_options wanted) : managed_node(std::move(wanted)), sta
       .zone = options.zone,
       .self = identity{id_of(options, *own), epoch{runtime::wall_micros()}},
       .address = advertised_address(options, sockets->bound),
-      .links = options.links,
-      .connector = net::connector(engine_->loop(), options.links,
+      .links = options.connections,
+      .connector = net::connector(engine_->loop(), options.connections,
                                   [tls = tls_.get()](int fd, net::side which, const endpoint& peer) {
                                     return tls->connect(fd, which, peer);
                                   }),
-      .keep_alive = options.keep_alive,
+      .keep_alive = options.keepalive,
       .features = options.features,
       .is_private = (!keys->empty() || *own) && options.trust.tls != net::tls_mode::permissive,
       .certified = certified,
@@ -162,17 +162,17 @@ node_impl::node_impl(node_options wanted) : managed_node(std::move(wanted)), sta
   if (*own)
     certificate_ = std::make_unique<certificate_watch>(engine_->loop(), *tls_, *shared->log,
                                                        certificate_files_of(options.trust), **own);
-  if (!ports.empty() || !options.gateway.traces.empty()) open_gateway(std::move(ports));
+  if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
 }
 
 os::thread_pool::options node_impl::blocking_pool_options() {
-  return {.threads_max = options.server.blocking_threads_max,
-          .queue_max = options.server.blocking_queue_max,
+  return {.threads_max = options.server.max_blocking_threads,
+          .queue_max = options.server.max_blocking_queue_size,
           .log_error = [this](const std::string& message) { shared->log->error(message); }};
 }
 
 void node_impl::open_gateway(std::vector<gateway::listening_port> at) {
-  if (!options.gateway.traces.empty()) server().remember();
+  if (!options.gateway.otlp_endpoint.empty()) server().remember();
   try {
     gateway_ = gateway::start_gateway(*this, std::move(at));
   } catch (const std::runtime_error& problem) {  // of a file that it was given, too
@@ -213,8 +213,8 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
   router_ = runtime::spawn_pinned<router::router_actor>(system, loop, *shared, options.routing, port);
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
-  gossip_settings.core = membership_of(options);
-  gossip_settings.periods = options.gossip;
+  gossip_settings.core = effective_membership_options(options);
+  gossip_settings.periods = options.discovery;
   gossip_settings.seeds = options.join;
   gossip_settings.keys = std::move(keys);
   gossip_settings.keyring = options.keyring;
@@ -263,18 +263,18 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
   shared->log->info("node {}{} listens on {}", shared->name, of, to_string(shared->address));
 }
 
-result<void> node_impl::host(const interface_descriptor& interface, const hosting& wanted,
+result<void> node_impl::host(const interface_descriptor& interface, const service_config& wanted,
                              std::function<std::unique_ptr<service>()> make) {
   const auto name = wanted.name_for(interface.service);
-  const auto how = hosting_of(options, name, wanted);
+  const auto how = effective_service_config(options, name, wanted);
   if (!is_name(name, service_name_bytes_max))
     return error{code::invalid_argument, "a service cannot be hosted as '" + name +
                                              "': a name is 1 to 128 characters of " +
                                              std::string(name_characters)};
   if (options.role == membership::role::observer)
     return error{code::failed_precondition, "an observer hosts no services: start the node as a member"};
-  if (const auto sound = hosting::list().check(how); !sound)
-    return error{code::invalid_argument, name + ": " + sound.error().text};
+  if (const auto sound = service_config::list().check(how); !sound)
+    return error{code::invalid_argument, name + ": " + sound.error().message};
   if (auto room = has_room_for({name, interface.id, how.weight, interface.implemented()}); !room) return room;
   auto authorizer = authorization_->authorizer_for(name, interface);
   if (!authorizer) return authorizer.error();
@@ -307,15 +307,15 @@ std::vector<membership::service_entry> node_impl::offered() const {
 result<void> node_impl::has_room_for(membership::service_entry another) const {
   membership::registration document{1, options.zone, offered()};
   document.services.push_back(std::move(another));
-  const auto most = membership_of(options).registration_bytes_max;
+  const auto most = effective_membership_options(options).max_registration_bytes;
   const auto taken = membership::size_bound(document);
-  if (taken <= most && document.services.size() <= membership::services_max) return {};
+  if (taken <= most && document.services.size() <= membership::max_services) return {};
   return error{code::resource_exhausted, "a node cannot host so many services: the names of " +
                                              std::to_string(document.services.size()) + " take " +
                                              std::to_string(taken) + " bytes in gossip, of " +
                                              std::to_string(most) +
-                                             " (membership.registration_bytes_max) and of " +
-                                             std::to_string(membership::services_max) + " names"};
+                                             " (membership.max_registration_bytes) and of " +
+                                             std::to_string(membership::max_services) + " names"};
 }
 
 void node_impl::count(event_counts& into) const {
@@ -374,8 +374,8 @@ std::size_t node_impl::stop(ends how) {
 std::size_t node_impl::take_leave() {
   shared->log->info("node {} stops", shared->name);
   gossip().set_mode(membership::mode::draining);
-  const auto limit = runtime::now() + options.drain_limit;
-  if (gateway_) gateway_->drain(options.drain_limit);
+  const auto limit = runtime::now() + options.drain_timeout;
+  if (gateway_) gateway_->drain(options.drain_timeout);
   const auto hand_over_limit = std::max(limit - runtime::now(), duration::zero()) / 2;
   if (!actors.hand_over(hand_over_limit))
     shared->log->warn("virtual actors are still here after {}: their handlers, or their store, take long",
@@ -384,7 +384,7 @@ std::size_t node_impl::take_leave() {
       [&](auto idle) { server().drain("it is stopping", limit - runtime::now(), std::move(idle)); });
   if (left > 0)
     shared->log->warn("{} requests were still under way after {}", left,
-                      format_duration(options.drain_limit));
+                      format_duration(options.drain_timeout));
   actors.linger();
   wait_for_actor([this](auto ended) { gossip().leave(std::move(ended)); });
   // Last, so that probes, metrics and trace export work throughout the drain.

@@ -32,7 +32,7 @@ class node_impl final : public managed_node {
   ~node_impl();
 
   /// `wanted` by the program; what the options say of the service goes before it.
-  result<void> host(const interface_descriptor& interface, const hosting& wanted,
+  result<void> host(const interface_descriptor& interface, const service_config& wanted,
                     std::function<std::unique_ptr<service>()> make);
   void ready();
   enum class ends : bool { gracefully, abruptly };

@@ -119,7 +119,7 @@ class program_run {
       : program_(argc > 0 ? argv[0] : "troupe"), said_(read_command_line(argc, argv, defaults, own)) {}
 
   int operator()(const std::function<void(node&)>& setup) {
-    if (!said_) return complain(program_, said_.error().text, bad_command_line);
+    if (!said_) return complain(program_, said_.error().message, bad_command_line);
     if (!said_->help.empty()) return std::fputs(said_->help.c_str(), stdout), ended;
     raise_descriptor_limit();
     ::sem_init(&end_wanted, 0, 0);
@@ -129,13 +129,13 @@ class program_run {
     handle_stop_signals();
     KJ_DEFER(restore_stop_signals());
     try {
-      shutdown_watchdog watchdog(said_->options.drain_limit);
+      shutdown_watchdog watchdog(said_->options.drain_timeout);
       auto options = said_->options;
-      options.drain_limit = shutdown_watchdog::request_time_for(options.drain_limit);
+      options.drain_timeout = shutdown_watchdog::request_time_for(options.drain_timeout);
       node serving(std::move(options));
       KJ_DEFER(watchdog.arm());  // the node's destructor stops it if setup fails
       serving.impl_->arguments = said_->arguments;
-      serving.when_asked_to_stop([](const std::string&) { ::sem_post(&end_wanted); });
+      serving.on_shutdown_request([](const std::string&) { ::sem_post(&end_wanted); });
       systemd_notifier manager(serving.impl_->gossip().posting());
       setup(serving);
       if (!serving.impl_->port->is_in_this_process())
@@ -146,7 +146,7 @@ class program_run {
                         bad_command_line);
       handle_stop_signals();  // again, in case setup has replaced the handlers
       next_signal_drains = true;
-      serving.ready();
+      serving.mark_ready();
       systemd_notifier::notify_ready();
       wait_for_end([&serving] { return serving.impl_->stopped(); }, manager);
       watchdog.arm();

@@ -4,10 +4,10 @@
 
 namespace troupe {
 
-shutdown_watchdog::shutdown_watchdog(duration drain_limit)
-    : timeout_(timeout_for(drain_limit)),
+shutdown_watchdog::shutdown_watchdog(duration drain_timeout)
+    : timeout_(timeout_for(drain_timeout)),
       message_("shutdown did not finish within " + format_duration(timeout_) +
-               " (drain_limit), so the process exits now; look for a handler, on_thread job or destructor "
+               " (drain_timeout), so the process exits now; look for a handler, on_thread job or destructor "
                "that blocks"),
       thread_(os::start_thread("shutdown watchdog", [this] { watch(); })) {}
 

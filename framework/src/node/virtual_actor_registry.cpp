@@ -52,8 +52,8 @@ sharding::membership_snapshot view_for(const std::string& service,
   sharding::membership_snapshot made{.isolated = seen.isolated};
   if (!seen.joined) return made;
   for (const auto& each : seen.members) {
-    auto& member = made.members[each.self.node] = {each.self.epoch, each.name, presence_of(each.state)};
-    for (const auto& offered : each.document.services)
+    auto& member = made.members[each.id.node] = {each.id.epoch, each.name, presence_of(each.state)};
+    for (const auto& offered : each.registration.services)
       if (offered.name == service && each.mode == membership::mode::ready) member.weight = offered.weight;
   }
   return made;
@@ -82,10 +82,10 @@ virtual_actors::runtime_context setting_on(node_impl& node, const std::string& s
 }  // namespace
 
 result<void> virtual_actor_registry::host(node_impl& on, const interface_descriptor& interface,
-                                          const hosting& wanted, std::shared_ptr<storage::store> store,
+                                          const service_config& wanted, std::shared_ptr<storage::store> store,
                                           actor_class actors) {
   const auto name = wanted.name_for(interface.service);
-  const auto how = hosting_of(on.options, name, wanted);
+  const auto how = effective_service_config(on.options, name, wanted);
   if (!store) return error{code::invalid_argument, name + " needs a store: see troupe::open_store"};
   if (how.instances != 1)
     return error{code::invalid_argument, name +
@@ -95,7 +95,7 @@ result<void> virtual_actor_registry::host(node_impl& on, const interface_descrip
   in.actors = std::move(actors);
   in.store = std::move(store);
   in.options = how.actors;
-  if (in.options.bytes_max == 0) in.options.bytes_max = memory_limit() / 2;
+  if (in.options.max_memory_bytes == 0) in.options.max_memory_bytes = memory_limit() / 2;
   const auto port = std::make_shared<virtual_actors::activation_manager_handle>();
   auto hosted = on.host(interface, wanted, [&interface, in = std::move(in), port] {
     return std::make_unique<virtual_actors::host>(interface, in, port);
@@ -126,7 +126,7 @@ bool virtual_actor_registry::hand_over(duration limit) const {
 
 void virtual_actor_registry::linger() const {
   if (const std::lock_guard lock(mutex_); ports_.empty()) return;
-  runtime::sleep_for(retry::options{}.return_max + 100ms);
+  runtime::sleep_for(retry::options{}.max_unavailable_backoff + 100ms);
 }
 
 }  // namespace troupe

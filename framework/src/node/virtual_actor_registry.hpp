@@ -17,7 +17,7 @@ namespace troupe {
 class virtual_actor_registry {
  public:
   /// Errors: as of node_impl::host.
-  result<void> host(node_impl& on, const interface_descriptor& interface, const hosting& wanted,
+  result<void> host(node_impl& on, const interface_descriptor& interface, const service_config& wanted,
                     std::shared_ptr<storage::store> store, actor_class actors);
   /// Null where that is no service of virtual actors here.
   std::shared_ptr<virtual_actors::activation_manager_handle> find(std::string_view service) const;

@@ -27,7 +27,7 @@ upload_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_upload(
   return {prepare_streams(called, params), port_};
 }
 
-exchange_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_exchange(
+bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_bidi(
     const method_view& called, capnp::DynamicStruct::Reader params) const {
   return {prepare_streams(called, params), port_};
 }
@@ -36,29 +36,29 @@ router::call_ptr dynamic_client::prepare_streams(const method_view& called,
                                                  capnp::DynamicStruct::Reader params) const {
   auto made = prepare(called, params);
   router::incoming_stream::resumption resume;
-  if (called.resumed_by)
-    resume = [after = called.resumed_by->first, at = called.resumed_by->second, asked = called.params,
-              items = called.item->asStruct()](auto next, auto item) {
+  if (called.resume_fields)
+    resume = [after = called.resume_fields->first, at = called.resume_fields->second, asked = called.params,
+              items = called.result_item_type->asStruct()](auto next, auto item) {
       next.template getAs<capnp::DynamicStruct>(asked).set(
           after, item.template getAs<capnp::DynamicStruct>(items).get(at));
     };
   made->items = std::make_shared<router::incoming_stream>(
       port_, std::move(resume),
-      called.sent ? std::make_shared<router::client_stream_writer>(port_) : nullptr);
+      called.param_item_type ? std::make_shared<router::client_stream_writer>(port_) : nullptr);
   return made;
 }
 
 router::call_ptr dynamic_client::prepare(const method_view& called,
                                          capnp::DynamicStruct::Reader params) const {
-  auto made = prepare(called.facts);
+  auto made = prepare(called.info);
   made->affinity = affinity_key(called, params);
   made->params().setAs<capnp::DynamicStruct>(params);
   return made;
 }
 
-router::call_ptr dynamic_client::prepare(const method& called) const {
+router::call_ptr dynamic_client::prepare(const method_info& called) const {
   auto made = router::outgoing_call::make();
-  const auto names = std::make_shared<const method>(called);
+  const auto names = std::make_shared<const method_info>(called);
   made->init({names->service, called.interface_id, called.ordinal}, names->name);
   if (!principal_.empty()) made->envelope().set_on_behalf_of(principal_);
   made->policy = names->policy;

@@ -38,7 +38,7 @@ error unreadable_schema(const std::string& service, const std::string& reason) {
 }  // namespace
 
 std::string method_view::signature() const {
-  return facts.name + " " + fields_text(params) + " -> " + fields_text(results);
+  return info.name + " " + fields_text(params) + " -> " + fields_text(results);
 }
 
 result<interface_view> interface_view::load(const std::string& service, std::uint64_t interface_id,
@@ -86,24 +86,24 @@ void interface_view::add_methods(capnp::InterfaceSchema of, std::vector<std::uin
   for (const auto declared : of.getMethods()) {
     const auto proto = declared.getProto();
     method_view one;
-    one.facts.service = service_;
-    one.facts.name = proto.getName().cStr();
-    one.facts.interface_id = declaring.getId();
-    one.facts.ordinal = declared.getOrdinal();
+    one.info.service = service_;
+    one.info.name = proto.getName().cStr();
+    one.info.interface_id = declaring.getId();
+    one.info.ordinal = declared.getOrdinal();
     // What makes no sense to this program, as a newer one wrote it, counts as not said.
-    one.facts.traits = wire::read_traits(declaring.getAnnotations(), proto.getAnnotations()).traits;
-    one.facts.policy = policy_;
+    one.info.traits = wire::read_traits(declaring.getAnnotations(), proto.getAnnotations()).traits;
+    one.info.policy = policy_;
     one.params = declared.getParamType();
     one.results = declared.getResultType();
     for (const auto field : one.results.getFields())
-      if (const auto item = wire::item_type(field)) one.item = item;
+      if (const auto item = wire::item_type(field)) one.result_item_type = item;
     for (const auto field : one.params.getFields())
-      if (const auto item = wire::item_type(field)) one.sent = item;
+      if (const auto item = wire::item_type(field)) one.param_item_type = item;
     const auto after = marked_by(wire::resume_annotation, one.params);
-    if (after && one.item && one.item->isStruct())
-      if (const auto at = marked_by(wire::position_annotation, one.item->asStruct());
+    if (after && one.result_item_type && one.result_item_type->isStruct())
+      if (const auto at = marked_by(wire::position_annotation, one.result_item_type->asStruct());
           at && at->getType() == after->getType())
-        one.resumed_by.emplace(*after, *at);
+        one.resume_fields.emplace(*after, *at);
     if (auto marked = keys.in(one.params); !marked.empty() && is_usable_key(marked.front()))
       one.affinity = std::move(marked.front().path);
     methods_.push_back(std::move(one));
@@ -113,13 +113,13 @@ void interface_view::add_methods(capnp::InterfaceSchema of, std::vector<std::uin
 
 const method_view* interface_view::find(std::string_view name) const {
   for (const auto& one : methods_)
-    if (one.facts.name == name) return &one;
+    if (one.info.name == name) return &one;
   return nullptr;
 }
 
 const method_view* interface_view::find(std::uint64_t interface_id, std::uint16_t ordinal) const {
   for (const auto& one : methods_)
-    if (one.facts.interface_id == interface_id && one.facts.ordinal == ordinal) return &one;
+    if (one.info.interface_id == interface_id && one.info.ordinal == ordinal) return &one;
   return nullptr;
 }
 

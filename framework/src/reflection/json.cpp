@@ -210,7 +210,7 @@ std::string fill_data(const value_path& path, json_value value, Place to, fill_c
     const auto text = value.string();
     if (text.starts_with('@') && context.files) {
       const auto bytes = context.files(std::string(text.substr(1)));
-      if (!bytes) return path.text() + ": " + bytes.error().text;
+      if (!bytes) return path.text() + ": " + bytes.error().message;
       to.set(capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes->data()), bytes->size()));
       return {};
     }
@@ -352,7 +352,7 @@ std::string fill_struct(const value_path& path, json_value value, capnp::Dynamic
 }
 
 error bad_params(const method_view& called, const std::string& what) {
-  return {code::invalid_argument, called.facts.service + "." + called.facts.name + ": " + what +
+  return {code::invalid_argument, called.info.service + "." + called.info.name + ": " + what +
                                       "\nparameters: " + fields_text(called.params)};
 }
 
@@ -361,7 +361,7 @@ error bad_params(const method_view& called, const std::string& what) {
 result<void> fill_params(const method_view& called, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files) {
   const auto document = json_document::parse(text);
-  if (!document) return bad_params(called, document.error().text);
+  if (!document) return bad_params(called, document.error().message);
   const auto value = document->root();
   if (!value.is_object()) return bad_params(called, misfit({nullptr, "this"}, value, "an object: {...}"));
   try {
@@ -378,7 +378,7 @@ result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointe
                        const file_reader& files) {
   const auto bad = [](const std::string& what) { return error{code::invalid_argument, "an item: " + what}; };
   const auto document = json_document::parse(text);
-  if (!document) return bad(document.error().text);
+  if (!document) return bad(document.error().message);
   const auto value = document->root();
   try {
     fill_context context(text.size(), files);

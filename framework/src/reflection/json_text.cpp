@@ -74,7 +74,7 @@ class json_text {
       kj::throwFatalException(
           {kj::Exception::Type::FAILED, __FILE__, __LINE__,
            kj::str("the JSON would take more than ", *bytes_max_,
-                   " bytes. Request less data at once, or use the binary encoding (gateway.rpc)")});
+                   " bytes. Request less data at once, or use the binary encoding (gateway.rpc_listen)")});
     reserve(text_.size() + bytes);
   }
 

@@ -23,7 +23,7 @@ using node_map = std::map<std::uint64_t, node_reader>;
 
 constexpr std::size_t identifier_bytes_max = 256;
 constexpr std::size_t display_name_bytes_max = 512;
-constexpr std::size_t members_max = 65'535;  // Cap'n Proto indexes members with 16 bits
+constexpr std::size_t max_members = 65'535;  // Cap'n Proto indexes members with 16 bits
 // The elements of a list can have size zero, so schema_bytes_max does not bound these lists.
 constexpr std::size_t annotations_max = 256;
 constexpr std::size_t generic_parameters_max = 32;
@@ -102,7 +102,7 @@ void check_annotations(node_reader node, wire::annotation_list annotations) {
 /// For fields, enumerants and methods.
 template <class Members>
 void check_members(node_reader node, Members members) {
-  require_at_most(node, members.size(), members_max, "members");
+  require_at_most(node, members.size(), max_members, "members");
   for (const auto member : members) {
     check_identifier(node, wire::view_of(member.getName()));
     check_annotations(node, member.getAnnotations());

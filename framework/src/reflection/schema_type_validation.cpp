@@ -124,7 +124,8 @@ class type_walk {
     });
     if (!read)
       throw invalid_schema{wire::text_of(field.getContainingStruct().getProto().getDisplayName()) +
-                           ": field " + wire::text_of(field.getProto().getName()) + " " + read.error().text};
+                           ": field " + wire::text_of(field.getProto().getName()) + " " +
+                           read.error().message};
   }
 
   /// Throws kj::Exception if a part of the value does not match its type.

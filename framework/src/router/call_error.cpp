@@ -27,10 +27,10 @@ std::string call_error::explain() const {
   shown += to_string(code);
   if (!attempts.empty())
     shown += " after " + std::to_string(attempts.size()) + (attempts.size() == 1 ? " attempt" : " attempts");
-  if (allowed > duration::zero())
+  if (timeout > duration::zero())
     shown +=
-        (attempts.empty() ? " after " : ", ") + format_duration(took) + " of " + format_duration(allowed);
-  if (!text.empty()) shown += ": " + text;
+        (attempts.empty() ? " after " : ", ") + format_duration(elapsed) + " of " + format_duration(timeout);
+  if (!message.empty()) shown += ": " + message;
   std::size_t node_width = 0;
   std::size_t address_width = 0;
   for (const auto& attempt : attempts) {
@@ -40,13 +40,13 @@ std::string call_error::explain() const {
   for (std::size_t i = 0; i < attempts.size(); ++i) {
     const auto& attempt = attempts[i];
     std::array<char, 32> lasted{};
-    std::snprintf(lasted.data(), lasted.size(), "%8s", format_duration(attempt.took).c_str());
+    std::snprintf(lasted.data(), lasted.size(), "%8s", format_duration(attempt.elapsed).c_str());
     shown += "\n  " + std::to_string(i + 1) + "  " + padded(attempt.node, node_width) + "  " +
              padded(attempt.address, address_width) + "  " + score_text(attempt.score) + "  " +
              lasted.data() + "  " + attempt.outcome;
   }
-  if (!call.empty()) shown += "\n  call: " + call;
-  if (!known.empty()) shown += "\n  known: " + known;
+  if (!call_id.empty()) shown += "\n  call: " + call_id;
+  if (!replica_summary.empty()) shown += "\n  known: " + replica_summary;
   if (!hint.empty()) shown += "\n  hint: " + hint;
   return shown;
 }

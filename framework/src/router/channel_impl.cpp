@@ -31,7 +31,7 @@ void channel_impl::submit(call_ptr call) {
 void channel_impl::intercept(outgoing_call& call) const {
   if (!before_) return;
   if (const auto allowed = before_(call); !allowed)
-    call.fail(call.failure(allowed.error().code, allowed.error().text));
+    call.fail(call.failure(allowed.error().code, allowed.error().message));
 }
 
 void channel_impl::after(duration wait, std::shared_ptr<runtime::run_queue> home,

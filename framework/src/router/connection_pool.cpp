@@ -13,7 +13,7 @@ namespace troupe::router {
 namespace {
 
 using when_full = net::connection::when_full;
-using verdict = net::keep_alive::verdict;
+using verdict = net::keep_alive::status;
 
 // How often links are looked at while there are any: bounds how late silence is noticed.
 constexpr duration check_interval = 50ms;
@@ -33,7 +33,7 @@ duration validity_of(const net::connection& link) {
 /// smaller than the remainder, so all partial replies together are smaller than one maximum-size message. In
 /// addition, it sends one stream item at a time.
 std::size_t partial_bytes_max(const wire::frame_limits& limits) {
-  return (1 + wire::chunked_items_max) * (limits.words_max * sizeof(capnp::word) + wire::whole_bytes_max);
+  return (1 + wire::chunked_items_max) * (limits.max_message_size + wire::whole_bytes_max);
 }
 
 /// Frees the partial messages of attempts that have ended, even if the peer sends nothing more.
@@ -84,7 +84,7 @@ void connection_pool::dial(node_id to, time_point now) {
     return;
   }
   auto dialled = shared_.connector.dial(other.address, *this);
-  if (!dialled) return listener_.on_link_down(to, dialled.error().text, now);
+  if (!dialled) return listener_.on_link_down(to, dialled.error().message, now);
   other.connection = std::move(*dialled);
   other.connection->tag = to.value;
   other.welcomed = false;
@@ -163,14 +163,14 @@ void connection_pool::on_congestion(net::connection& which, congestion what) {
 void connection_pool::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
   auto& from = peers_.at(node_id{which.tag});
   const auto now = runtime::now();
-  if (&which == from.connection.get()) from.health.pulse.heard(now);
+  if (&which == from.connection.get()) from.health.pulse.on_receive(now);
   if (from.welcomed) listener_.on_heard(from.id, now);
   for (auto& frame : frames) {
     const auto read = &which == from.next.get() ? change_over(from, std::move(frame), now)
                                                 : read_frame(from, std::move(frame), now);
     if (!read) {
       ++bad_frames_;
-      which.close(read.error().text);
+      which.close(read.error().message);
     }
     if (which.state() != net::connection::phase::open) break;
   }
@@ -213,7 +213,7 @@ result<std::pair<wire::welcome, wire::feature_set>> connection_pool::agree(
     const peer& to, const net::connection& on, const wire::message& answer) const {
   auto said = wire::read_welcome(answer);
   const auto agreed = said ? wire::agree(*said, shared_.introduction(), on.named()) : said.error();
-  if (!agreed) return error{agreed.error().code, "refused: " + agreed.error().text};
+  if (!agreed) return error{agreed.error().code, "refused: " + agreed.error().message};
   if (said->from.node != to.id)
     return error{code::failed_precondition,
                  "another node, " + said->name + ", answers at " + to_string(to.address)};
@@ -222,14 +222,14 @@ result<std::pair<wire::welcome, wire::feature_set>> connection_pool::agree(
 
 void connection_pool::read_welcome(peer& from, const wire::message& answer, time_point now) {
   const auto agreed = agree(from, *from.connection, answer);
-  if (!agreed) return from.connection->close(agreed.error().text);
+  if (!agreed) return from.connection->close(agreed.error().message);
   const auto& [said, features] = *agreed;
   from.welcomed = true;
   from.life = said.from;
   from.features = features;
   from.connection->introduced(features);
   from.dial_limit = never;
-  from.renewal = router::link_renewal(shared_.links.age_max, validity_of(*from.connection), now);
+  from.renewal = router::link_renewal(shared_.links.max_connection_age, validity_of(*from.connection), now);
   shared_.log->debug("link to {} at {} with {}", said.name, to_string(from.address), to_string(features));
   from.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
   listener_.on_link_up(from.id, from.features, now);
@@ -266,7 +266,8 @@ void connection_pool::check_replacement(peer& to, time_point now, closing_list& 
 
 void connection_pool::dial_replacement(peer& to, time_point now) {
   auto dialled = shared_.connector.dial(to.address, *this);
-  if (!dialled) return shared_.log->debug("link to {} was not replaced: {}", to.name, dialled.error().text);
+  if (!dialled)
+    return shared_.log->debug("link to {} was not replaced: {}", to.name, dialled.error().message);
   to.next = std::move(*dialled);
   to.next->tag = to.id.value;
   to.dial_limit = now + connect_within;
@@ -277,7 +278,7 @@ result<void> connection_pool::change_over(peer& to, wire::frame welcome, time_po
   const auto opened = wire::open(std::move(welcome), shared_.links.frames);
   if (!opened) return opened.error();
   const auto agreed = agree(to, *to.next, **opened);
-  if (!agreed) return to.next->close(agreed.error().text), result<void>{};
+  if (!agreed) return to.next->close(agreed.error().message), result<void>{};
   // The router keeps the features that it was told for the old link.
   if (agreed->second != to.features) return to.next->close("its features have changed"), result<void>{};
   if (!to.renewal.is_too_old(now) && to.next->proof_ends() <= to.connection->proof_ends())
@@ -287,11 +288,11 @@ result<void> connection_pool::change_over(peer& to, wire::frame welcome, time_po
   for (const auto attempt : attempts_.attempts_on(to.id))
     if (link_of(to.id, attempt) == to.connection.get()) attempts.insert(attempt);
   const bool was_congested = to.connection->congested();
-  const auto time_left = std::min(validity_of(*to.connection), shared_.links.age_max);
+  const auto time_left = std::min(validity_of(*to.connection), shared_.links.max_connection_age);
   to.draining.push_back({std::exchange(to.connection, std::move(to.next)), to.health, attempts});
   to.life = agreed->first.from;
   to.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
-  to.renewal = router::link_renewal(shared_.links.age_max, validity_of(*to.connection), now);
+  to.renewal = router::link_renewal(shared_.links.max_connection_age, validity_of(*to.connection), now);
   attempts_.on_link_replaced(attempts, time_left, now);
   if (was_congested) listener_.on_congestion(to.id, congestion::over, now);
   return {};
@@ -310,7 +311,7 @@ void connection_pool::check_draining(peer& to, bool stalled, time_point now, clo
       closing.emplace_back(connection.get(), certificate_expired);
     else if (state == verdict::dead)
       closing.emplace_back(connection.get(), "it has been silent for too long");
-    else if (state == verdict::ping)
+    else if (state == verdict::send_ping)
       (void)connection->send(wire::control_frame_builder(wire::ping{}), when_full::append);
   }
 }
@@ -374,7 +375,7 @@ bool connection_pool::liveness::update(const net::connection& link, bool stalled
   const auto sent = link.sent_bytes();
   const auto uploading = link.queued_bytes() > 0 && sent != sent_bytes;
   const auto spoke = received != received_bytes;
-  if (stalled || uploading || spoke) pulse.heard(now);
+  if (stalled || uploading || spoke) pulse.on_receive(now);
   received_bytes = received;
   sent_bytes = sent;
   return spoke && !stalled;
@@ -382,20 +383,20 @@ bool connection_pool::liveness::update(const net::connection& link, bool stalled
 
 const char* connection_pool::check_pulse(peer& other, time_point now) {
   switch (other.health.pulse.check(now)) {
-    case verdict::ping:
+    case verdict::send_ping:
       (void)other.connection->send(wire::control_frame_builder(wire::ping{to_micros(now.time_since_epoch())}),
                                    when_full::append);
       return nullptr;
-    case verdict::fell_silent:
-      ++fell_silent_;
+    case verdict::became_unresponsive:
+      ++keepalive_timeouts_;
       shared_.log->warn("node {} at {} does not answer: calls go elsewhere", other.name,
                         to_string(other.address));
       listener_.on_silence(other.id, now);
       return nullptr;
     case verdict::dead:
       return "it has been silent for too long";
-    case verdict::fine:
-    case verdict::silent:
+    case verdict::ok:
+    case verdict::unresponsive:
       return nullptr;
   }
   return nullptr;
@@ -407,13 +408,15 @@ void connection_pool::collect_stats(std::vector<runtime::connection_stats>& link
                                     runtime::counters& counted) const {
   for (const auto& [id, other] : peers_) {
     if (!other.connection) continue;
-    const auto* state = !other.welcomed ? "connecting" : other.health.pulse.silent() ? "silent" : "open";
+    const auto* state = !other.welcomed                        ? "connecting"
+                        : other.health.pulse.is_unresponsive() ? "unresponsive"
+                                                               : "open";
     links.push_back(runtime::report_of(*other.connection, other.name, to_string(other.address), state));
     for (const auto& old : other.draining)
-      links.push_back(runtime::report_of(*old.connection, other.name, to_string(other.address), "ending"));
+      links.push_back(runtime::report_of(*old.connection, other.name, to_string(other.address), "draining"));
   }
   counted.insert(counted.end(),
-                 {{"answers_not_understood", bad_frames_}, {"peers_fell_silent", fell_silent_}});
+                 {{"malformed_responses", bad_frames_}, {"keepalive_timeouts", keepalive_timeouts_}});
 }
 
 }  // namespace troupe::router

@@ -183,7 +183,7 @@ class connection_pool final : public net::connection::owner {
   time_point next_check_ = never;
   time_point last_check_{};
   std::uint64_t bad_frames_ = 0;
-  std::uint64_t fell_silent_ = 0;
+  std::uint64_t keepalive_timeouts_ = 0;
 };
 
 }  // namespace troupe::router

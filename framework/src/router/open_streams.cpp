@@ -27,8 +27,8 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id from, 
   now.call = call;
   now.window = streaming::stream_window(call->items->first_credit(count()));
   now.policy.on_open({.has_position = static_cast<bool>(call->items->resume),
-                      .is_repeatable = call->traits.safety != rpc::safety::unsafe,
-                      .idle_timeout = call->traits.idle});
+                      .is_repeatable = call->traits.idempotency != rpc::idempotency::none,
+                      .idle_timeout = call->traits.stream_idle_timeout});
   may_be_quiet_ |= now.policy.has_idle_timeout();
   const auto sends = call->items->sends;
   if (sends) begin_sending(now, *sends, attempt, credit);
@@ -39,7 +39,7 @@ void open_streams::begin_sending(stream& which, client_stream_writer& by, attemp
                                  std::size_t credit) {
   if (!which.sent) {
     which.sent = std::make_unique<streaming::replay_buffer>();
-    if (which.call->traits.safety == rpc::safety::unsafe) which.sent->forget();
+    if (which.call->traits.idempotency == rpc::idempotency::none) which.sent->forget();
   }
   if (which.sent->is_whole()) {
     const auto sender = sender_of(which, attempt);
@@ -79,7 +79,7 @@ bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes) {
 
 void open_streams::cancel(attempt_id attempt, const error& reason) {
   const auto ended = std::move(streams_.extract(attempt.value).mapped());
-  break_off(ended, reason.code, reason.text);
+  break_off(ended, reason.code, reason.message);
   others_.withdraw(attempt, ended.from);
 }
 
@@ -249,7 +249,7 @@ void open_streams::lose_quiet(time_point now) {
   for (const auto attempt : quiet) {
     auto which = std::move(streams_.extract(attempt.value).mapped());
     others_.withdraw(attempt, which.from);
-    const auto why = "no item came for " + format_duration(which.call->traits.idle);
+    const auto why = "no item came for " + format_duration(which.call->traits.stream_idle_timeout);
     lose(attempt, std::move(which), code::deadline_exceeded, why, now);
   }
 }
@@ -288,7 +288,7 @@ void open_streams::move(attempt_id from, stream which, const std::string& why, d
       const wire::message item(which.last, {});
       next->items->resume(next->params(), wire::read_item(item).value().content);
     });
-    if (!asked) return break_off(which, asked.error().code, asked.error().text);
+    if (!asked) return break_off(which, asked.error().code, asked.error().message);
   }
   which.last = {};  // the call says it now
   if (to) next->only = to;
@@ -301,7 +301,7 @@ void open_streams::move(attempt_id from, stream which, const std::string& why, d
 void open_streams::break_off(const stream& which, code code, const std::string& why) {
   auto problem = std::make_unique<call_error>(which.call->failure(code, why));
   const auto items = which.policy.items();
-  if (!which.sent || items > 0) problem->text += " (after " + items_of(items) + ")";
+  if (!which.sent || items > 0) problem->message += " (after " + items_of(items) + ")";
   which.call->items->end(std::move(problem));
 }
 

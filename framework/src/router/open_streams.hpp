@@ -47,7 +47,7 @@ class open_streams {
     std::function<bool(identity node, std::string_view service)> is_served_by;
     std::function<std::string(attempt_id which, node_id at)> name_of;  // for people
   };
-  /// `rebalance`: as router::options::rebalance_streams.
+  /// `rebalance`: as router::options::stream_rebalance_window.
   explicit open_streams(collaborators others, duration rebalance = 30s, std::uint64_t seed = 1)
       : others_(std::move(others)), rebalancer_(rebalance, seed) {}
 

@@ -50,7 +50,7 @@ void outgoing_call::succeed(wire::message_ptr reply, capnp::AnyPointer::Reader r
 call_error outgoing_call::failure(code code, std::string text) const {
   call_error problem;
   problem.code = code;
-  problem.text = std::move(text);
+  problem.message = std::move(text);
   problem.may_have_executed = has_stream_started() || static_cast<bool>(id);
   problem.target = std::string(service) + "." + std::string(method);
   return problem;

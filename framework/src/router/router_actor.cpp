@@ -19,11 +19,12 @@ namespace troupe::router {
 namespace {
 
 std::string outcome_of(std::span<const router::attempt_record> history, std::size_t attempt,
-                       rpc::safety declared) {
+                       rpc::idempotency declared) {
   const auto& it = history[attempt];
   const auto* next = attempt + 1 < history.size() ? &history[attempt + 1] : nullptr;
   auto text = router::outcome_text(it);
-  if (it.fate != retry::attempt_outcome::answered) text += " -> " + router::sequel_text(it, next, declared);
+  if (it.outcome != retry::attempt_outcome::responded)
+    text += " -> " + router::sequel_text(it, next, declared);
   return text;
 }
 
@@ -65,7 +66,7 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
            .withdraw =
                [this](attempt_id which, node_id at) {
                  if (auto* const link = connections_.link_of(at, which)) link->drop_stream(which.value);
-                 perform(router::withdraw{which, at});
+                 perform(router::cancel_attempt{which, at});
                },
            .is_served_beside =
                [this](node_id than, std::string_view service) {
@@ -78,7 +79,7 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where
                  return "call " + call_name(shared_.self, router::router_core::call_of(which)) + " from " +
                         connections_.label_of(at).name;
                }},
-          options.rebalance_streams, mix(shared.self.epoch().value ^ shared.self.node().value)) {
+          options.stream_rebalance_window, mix(shared.self.epoch().value ^ shared.self.node().value)) {
   channel_->belongs_to(loop_.backend().thread_id());
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
@@ -118,9 +119,9 @@ void router_actor::begin_call(call_ptr call, time_point now) {
   if (!spec.metadata.empty()) spec.envelope().set_metadata(spec.metadata);
   // No replica would read it: each would close the link, with everybody's calls on it.
   const auto words = wire::message_words(spec.envelope().message());
-  if (words > shared_.links.frames.words_max) {
+  if (words > shared_.links.frames.max_message_words()) {
     spec.fail(spec.failure(code::resource_exhausted,
-                           "the parameters take " + wire::too_long(words, shared_.links.frames)));
+                           "the parameters take " + wire::describe_oversize(words, shared_.links.frames)));
     return complete_call(std::move(call));
   }
   if (!spec.trace)
@@ -128,19 +129,20 @@ void router_actor::begin_call(call_ptr call, time_point now) {
   auto& envelope = spec.envelope();
   if (envelope.is_forwarded())
     envelope.set_level(rpc::assigned_level::draw(mix(shared_.self.epoch().value ^ mix(++traces_))));
-  router::call_spec asked{.service = core_.intern(spec.service),
-                          .method = spec.numbers,
-                          .traits = spec.traits,
-                          .trace = spec.trace,
-                          .level = rpc::shedding_level(envelope.level(), spec.trace, runtime::wall_seconds()),
-                          .deadline = spec.deadline,
-                          .affinity = spec.affinity,
-                          .only = spec.only,
-                          .method_name = spec.method,
-                          .bytes = words * sizeof(capnp::word),
-                          .goes_on = streams_.resume_reason(spec),
-                          .age = age_of(spec, now),
-                          .origin = envelope.origin_hash()};
+  router::call_spec asked{
+      .service = core_.intern(spec.service),
+      .method = spec.numbers,
+      .traits = spec.traits,
+      .trace = spec.trace,
+      .shedding_priority = rpc::shedding_level(envelope.level(), spec.trace, runtime::wall_seconds()),
+      .deadline = spec.deadline,
+      .affinity = spec.affinity,
+      .pinned_node = spec.only,
+      .method_name = spec.method,
+      .bytes = words * sizeof(capnp::word),
+      .resumption = streams_.resume_reason(spec),
+      .chain_age = age_of(spec, now),
+      .origin = envelope.origin_hash()};
   if (!spec.policy.empty()) core_.declare_policy(asked.service, spec.policy);
   const auto before = actions_.size();
   const auto id = core_.begin(asked, now, actions_);
@@ -168,13 +170,13 @@ void router_actor::run_actions() {
       continue;
     }
     const auto& next = actions_[performed_++];
-    if (const auto* sent = std::get_if<router::transmit>(&next))
+    if (const auto* sent = std::get_if<router::send_attempt>(&next))
       perform(*sent, core_.now());
-    else if (const auto* withdrawn = std::get_if<router::withdraw>(&next))
+    else if (const auto* withdrawn = std::get_if<router::cancel_attempt>(&next))
       perform(*withdrawn);
     else if (const auto* dialled = std::get_if<router::dial>(&next))
       connections_.dial(dialled->to, core_.now());
-    else if (const auto* let_go = std::get_if<router::hang_up>(&next)) {
+    else if (const auto* let_go = std::get_if<router::disconnect>(&next)) {
       if (!streams_.is_any_from(let_go->to)) connections_.hang_up(let_go->to, "not needed now");
     } else if (const auto* probed = std::get_if<router::probe>(&next))
       perform(*probed);
@@ -184,7 +186,7 @@ void router_actor::run_actions() {
   running_actions_ = false;
 }
 
-void router_actor::perform(router::transmit what, time_point now) {
+void router_actor::perform(router::send_attempt what, time_point now) {
   const auto& held = calls_[router::router_core::slot_of(what.call)];
   // A link that broke while an earlier action was performed may have ended this call already.
   if (!held) return;
@@ -215,14 +217,14 @@ void router_actor::perform(router::transmit what, time_point now) {
   }
 }
 
-void router_actor::stamp(outgoing_call& call, const router::transmit& what, wire::feature_set spoken,
+void router_actor::stamp(outgoing_call& call, const router::send_attempt& what, wire::feature_set spoken,
                          time_point now) const {
   call.trace.span = rpc::span_of(what.attempt, shared_.self);
   call.envelope().stamp({.attempt = what.attempt,
                          .call = what.call,
                          .number = what.number,
                          .criticality = call.traits.criticality_or_normal(),
-                         .bounce_at = spoken.has(wire::feature::bouncing) ? what.bounce_at : 0,
+                         .bounce_at = spoken.has(wire::feature::redirects) ? what.redirect_threshold : 0,
                          .remaining = what.remaining,
                          .stream_credit = call.items ? call.items->first_credit(streams_.count()) : 0,
                          .sent = static_cast<std::uint32_t>(to_micros(now.time_since_epoch())),
@@ -231,7 +233,7 @@ void router_actor::stamp(outgoing_call& call, const router::transmit& what, wire
                         call.trace);
 }
 
-void router_actor::perform(router::withdraw what) {
+void router_actor::perform(router::cancel_attempt what) {
   // A long request of which a part is still here has not arrived, and never will.
   auto* const link = connections_.link_of(what.to, what.attempt);
   if (link != nullptr && link->withdraw(what.attempt.value)) return;
@@ -305,14 +307,14 @@ void router_actor::perform(router::finish& what, time_point now) {
 }
 
 call_error router_actor::failure_of(outgoing_call& call, router::finish& what, time_point now) {
-  auto problem = call.failure(what.failure.code, std::move(what.failure.text));
-  problem.took = now - call.started;
-  problem.allowed = call.deadline - call.started;
+  auto problem = call.failure(what.failure.code, std::move(what.failure.message));
+  problem.elapsed = now - call.started;
+  problem.timeout = call.deadline - call.started;
   problem.advice = what.advice;
-  if (what.call) problem.call = call_name(shared_.self, what.call);
+  if (what.call) problem.call_id = call_name(shared_.self, what.call);
   const auto history = core_.history(call.id);
   problem.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
-  router::note_unknown_outcome(problem.text, history, call.traits.safety);
+  router::note_unknown_outcome(problem.message, history, call.traits.idempotency);
   for (std::size_t i = 0; i < history.size(); ++i) {
     const auto& attempt = history[i];
     if (!what.winner) call.replica = attempt.node;
@@ -321,8 +323,8 @@ call_error router_actor::failure_of(outgoing_call& call, router::finish& what, t
     shown.node = std::move(name);
     shown.address = std::move(address);
     shown.score = attempt.score;
-    shown.took = (attempt.ended == attempt.started ? now : attempt.ended) - attempt.started;
-    shown.outcome = outcome_of(history, i, call.traits.safety);
+    shown.elapsed = (attempt.ended == attempt.started ? now : attempt.ended) - attempt.started;
+    shown.outcome = outcome_of(history, i, call.traits.idempotency);
     problem.attempts.push_back(std::move(shown));
   }
   return problem;

@@ -122,10 +122,10 @@ class router_actor final : public runtime::pinned_actor,
   void read_local(wire::frame answer, time_point now);
   void run_actions();
   // What they are to do by value: the list of it may grow meanwhile.
-  void perform(router::transmit what, time_point now);
-  void stamp(outgoing_call& call, const router::transmit& what, wire::feature_set spoken,
+  void perform(router::send_attempt what, time_point now);
+  void stamp(outgoing_call& call, const router::send_attempt& what, wire::feature_set spoken,
              time_point now) const;
-  void perform(router::withdraw what);
+  void perform(router::cancel_attempt what);
   void perform(router::probe what);
   /// A short frame, which nobody misses where there is no link.
   void send_control_frame(node_id to, attempt_id attempt, capnp::MessageBuilder& what);
@@ -160,7 +160,7 @@ class router_actor final : public runtime::pinned_actor,
     wire::message_ptr message;
     capnp::AnyPointer::Reader results;  // in it
     std::optional<error> problem;       // what it says, where its handler failed
-    rpc::advice advice = rpc::advice::may_retry;
+    rpc::retry_advice advice = rpc::retry_advice::may_retry;
     node_id from;
     std::uint32_t opens = 0;  // a stream, with so much credit
   };

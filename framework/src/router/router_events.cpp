@@ -18,15 +18,15 @@ namespace {
 retry::attempt_outcome fate_of(wire::ending how) {
   switch (how) {
     case wire::ending::refused:
-      return retry::attempt_outcome::refused;
+      return retry::attempt_outcome::rejected;
     case wire::ending::bounced:
-      return retry::attempt_outcome::bounced;
+      return retry::attempt_outcome::redirected;
     case wire::ending::executed:
-      return retry::attempt_outcome::answered;
+      return retry::attempt_outcome::responded;
     case wire::ending::abandoned:
       return retry::attempt_outcome::lost;
   }
-  return retry::attempt_outcome::answered;
+  return retry::attempt_outcome::responded;
 }
 
 }  // namespace
@@ -66,17 +66,17 @@ result<void> router_actor::on_reply(node_id from, wire::message_ptr reply, time_
   const auto said = wire::read_reply(*reply);
   if (!said) return said.error();
   if (streams_.end(from, *said, reply, now)) return {};
-  router::answer what;
+  router::attempt_response what;
   what.load = &said->load;
   what.from = from;
   if (const auto& failed = said->failed) {
-    what.fate = fate_of(failed->how);
+    what.outcome = fate_of(failed->how);
     what.code = failed->code;
-    what.text = failed->text;
+    what.message = failed->text;
     what.owner = failed->owner;
     what.advice = answer_.advice = failed->advice;
-    if (what.fate == retry::attempt_outcome::answered)
-      answer_.problem = error{what.code, std::string(what.text)};
+    if (what.outcome == retry::attempt_outcome::responded)
+      answer_.problem = error{what.code, std::string(what.message)};
   }
   answer_.message = std::move(reply);
   answer_.results = said->results;
@@ -95,7 +95,7 @@ void router_actor::read_local(wire::frame answer, time_point now) {
   const auto read = !opened                                        ? opened.error()
                     : (*opened)->kind() == wire::frame_kind::reply ? on_reply(self, std::move(*opened), now)
                                                                    : on_stream(self, std::move(*opened));
-  if (!read) shared_.log->error("a local answer: {}", read.error().text);
+  if (!read) shared_.log->error("a local answer: {}", read.error().message);
 }
 
 void router_actor::on_load(node_id from, const wire::load_answer& said, time_point now) {

@@ -23,8 +23,8 @@ class guarded_policy final : public balancing::policy {
       : own_(std::move(own)), error_log_(shared.log, "the policy " + std::string(own_->name())) {}
 
   std::string_view name() const override { return own_->name(); }
-  balancing::preference pick(const balancing::candidates& among, const balancing::request& what,
-                             random_source& random) override {
+  balancing::pick_result pick(const balancing::candidates& among, const balancing::pick_args& what,
+                              random_source& random) override {
     try {
       return own_->pick(among, what, random);
     } catch (const std::exception& problem) {
@@ -48,11 +48,11 @@ void router_actor::inspect(std::function<void(report)> take) {
     const auto& counted = core_.counted();
     report now;
     now.counted = {{"calls", counted.calls},         {"attempts", counted.attempts},
-                   {"failovers", counted.failovers}, {"backups", counted.backups},
+                   {"failovers", counted.failovers}, {"stall_hedges", counted.stall_hedges},
                    {"hedges", counted.hedges},       {"calls_throttled", counted.throttled},
-                   {"calls_failed", counted.failed}, {"retry_budget_refusals", counted.budget_refusals},
-                   {"bounced", counted.bounced},     {"answers_by_others", counted.misattributed},
-                   {"probes", counted.probes},       {"probes_answered", counted.probes_answered}};
+                   {"calls_failed", counted.failed}, {"retry_budget_exhausted", counted.budget_exhausted},
+                   {"redirects", counted.redirects}, {"misrouted_responses", counted.misrouted_responses},
+                   {"probes", counted.probes},       {"probe_responses", counted.probe_responses}};
     connections_.collect_stats(now.links, now.counted);
     take(std::move(now));
   });

@@ -32,26 +32,28 @@ result<void> read_switch(const annotation_value& said, Switch& into) {
   return {};
 }
 
-// --- safety --------------------------------------------------------------------------------------------
+// --- idempotency ---------------------------------------------------------------------------------------
 
-std::string safety_expression(safety value) {
+std::string idempotency_expression(idempotency value) {
   switch (value) {
-    case safety::unsafe:
-      return "::troupe::rpc::safety::unsafe";
-    case safety::idempotent:
-      return "::troupe::rpc::safety::idempotent";
-    case safety::read_only:
-      return "::troupe::rpc::safety::read_only";
+    case idempotency::none:
+      return "::troupe::rpc::idempotency::none";
+    case idempotency::idempotent:
+      return "::troupe::rpc::idempotency::idempotent";
+    case idempotency::read_only:
+      return "::troupe::rpc::idempotency::read_only";
   }
   return "";
 }
 
-constexpr declared_trait safety_trait = {
-    .name = "safety",
+constexpr declared_trait idempotency_trait = {
+    .name = "idempotency",
+    .member = "idempotency",
     .annotation = 0xa3b5c8f1d2e49607,
-    .read = [](const annotation_value& said, method_traits& into) { return read_enum(said, 3, into.safety); },
-    .text = [](const method_traits& of) { return std::string(to_string(of.safety)); },
-    .expression = [](const method_traits& of) { return safety_expression(of.safety); },
+    .read = [](const annotation_value& said,
+               method_traits& into) { return read_enum(said, 3, into.idempotency); },
+    .text = [](const method_traits& of) { return std::string(to_string(of.idempotency)); },
+    .expression = [](const method_traits& of) { return idempotency_expression(of.idempotency); },
 };
 
 // --- hedge ---------------------------------------------------------------------------------------------
@@ -64,29 +66,34 @@ std::string hedge_text(const method_traits& of) { return of.hedge == hedging::on
 
 constexpr declared_trait hedge_trait = {
     .name = "hedge",
+    .member = "hedge",
     .annotation = 0x8f2d6b1e4c7a9503,
     .read = read_hedge,
     .text = hedge_text,
     .expression = [](const method_traits& of) { return "::troupe::rpc::hedging::" + hedge_text(of); },
 };
 
-// --- backup --------------------------------------------------------------------------------------------
+// --- hedgeOnStall --------------------------------------------------------------------------------------
 
-std::string backup_text(const method_traits& of) { return of.backup == backing::on ? "on" : "off"; }
+std::string backup_text(const method_traits& of) {
+  return of.hedge_on_stall == stall_hedging::on ? "on" : "off";
+}
 
 constexpr declared_trait backup_trait = {
-    .name = "backup",
+    .name = "hedgeOnStall",
+    .member = "hedge_on_stall",
     .annotation = 0x9c41e7d2b5a06f83,
-    .read = [](const annotation_value& said, method_traits& into) { return read_switch(said, into.backup); },
+    .read = [](const annotation_value& said,
+               method_traits& into) { return read_switch(said, into.hedge_on_stall); },
     .text = backup_text,
-    .expression = [](const method_traits& of) { return "::troupe::rpc::backing::" + backup_text(of); },
+    .expression = [](const method_traits& of) { return "::troupe::rpc::stall_hedging::" + backup_text(of); },
 };
 
 // --- criticality ---------------------------------------------------------------------------------------
 
 result<void> read_criticality(const annotation_value& said, method_traits& into) {
   auto read = criticality::normal;
-  if (auto done = read_enum(said, criticalities, read); !done) return done;
+  if (auto done = read_enum(said, criticality_count, read); !done) return done;
   into.criticality = read;
   return {};
 }
@@ -98,6 +105,7 @@ std::string criticality_expression(const method_traits& of) {
 
 constexpr declared_trait criticality_trait = {
     .name = "criticality",
+    .member = "criticality",
     .annotation = 0xe6a4d3c2b1f09785,
     .read = read_criticality,
     .text =
@@ -107,17 +115,18 @@ constexpr declared_trait criticality_trait = {
     .expression = criticality_expression,
 };
 
-// --- reentrancy ----------------------------------------------------------------------------------------
+// --- onCallCycle ---------------------------------------------------------------------------------------
 
-std::string reentrancy_text(const method_traits& of) { return std::string(to_string(of.reentrancy)); }
+std::string reentrancy_text(const method_traits& of) { return std::string(to_string(of.on_call_cycle)); }
 
 constexpr declared_trait reentrancy_trait = {
-    .name = "reentrancy",
+    .name = "onCallCycle",
+    .member = "on_call_cycle",
     .annotation = 0xe90ad4131df3ef30,
     .read = [](const annotation_value& said,
-               method_traits& into) { return read_enum(said, 3, into.reentrancy); },
+               method_traits& into) { return read_enum(said, 3, into.on_call_cycle); },
     .text = reentrancy_text,
-    .expression = [](const method_traits& of) { return "::troupe::rpc::reentrancy::" + reentrancy_text(of); },
+    .expression = [](const method_traits& of) { return "::troupe::rpc::call_cycle::" + reentrancy_text(of); },
 };
 
 // --- timeout -------------------------------------------------------------------------------------------
@@ -147,16 +156,17 @@ std::string timeout_expression(const method_traits& of) {
 
 constexpr declared_trait timeout_trait = {
     .name = "timeout",
+    .member = "timeout",
     .annotation = 0xf4b1ac4fb6a3b2c1,
     .read = read_timeout,
     .text = [](const method_traits& of) { return format_duration(of.timeout); },
     .expression = timeout_expression,
 };
 
-// --- idle ----------------------------------------------------------------------------------------------
+// --- streamIdleTimeout ---------------------------------------------------------------------------------
 
 result<void> read_idle(const annotation_value& said, method_traits& into) {
-  using quiet_time = method_traits::quiet_time;
+  using quiet_time = method_traits::idle_duration;
   const auto* const text = std::get_if<std::string_view>(&said);
   if (text == nullptr) return another_kind();
   const auto read = parse_duration(*text);
@@ -164,26 +174,29 @@ result<void> read_idle(const annotation_value& said, method_traits& into) {
   if (*read < std::chrono::seconds(1) || *read > quiet_time::max() ||
       *read % std::chrono::seconds(1) != duration(0))
     return error{code::invalid_argument, "'" + std::string(*text) + "' must be whole seconds, 1s to 18h"};
-  into.idle = quiet_time(static_cast<std::uint16_t>(*read / std::chrono::seconds(1)));
+  into.stream_idle_timeout = quiet_time(static_cast<std::uint16_t>(*read / std::chrono::seconds(1)));
   return {};
 }
 
 constexpr declared_trait idle_trait = {
-    .name = "idle",
+    .name = "streamIdleTimeout",
+    .member = "stream_idle_timeout",
     .annotation = idle_annotation,
     .read = read_idle,
     .text =
         [](const method_traits& of) {
-          return of.idle.count() > 0 ? format_duration(of.idle) : std::string("-");
+          return of.stream_idle_timeout.count() > 0 ? format_duration(of.stream_idle_timeout)
+                                                    : std::string("-");
         },
     .expression =
         [](const method_traits& of) {
-          return "::troupe::rpc::method_traits::quiet_time(" + std::to_string(of.idle.count()) + ")";
+          return "::troupe::rpc::method_traits::idle_duration(" +
+                 std::to_string(of.stream_idle_timeout.count()) + ")";
         },
 };
 
-constexpr std::array table = {safety_trait,     hedge_trait,   backup_trait, criticality_trait,
-                              reentrancy_trait, timeout_trait, idle_trait};
+constexpr std::array table = {idempotency_trait, hedge_trait,   backup_trait, criticality_trait,
+                              reentrancy_trait,  timeout_trait, idle_trait};
 
 }  // namespace
 

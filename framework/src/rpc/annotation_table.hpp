@@ -20,13 +20,14 @@ using annotation_value = std::variant<bool, std::int64_t, std::string_view>;
 inline constexpr std::uint64_t idle_annotation = 0xa95e30c1f7d8b264;
 
 struct declared_trait {
-  std::string_view name;     // of the annotation ($Troupe.safety) and of the member of method_traits
+  std::string_view name;     // of the annotation: "hedgeOnStall"
+  std::string_view member;   // of method_traits: "hedge_on_stall"
   std::uint64_t annotation;  // its id in idl/troupe/annotations.capnp
   /// Errors: invalid_argument, and then `into` is as it was.
   result<void> (*read)(const annotation_value& said, method_traits& into);
   /// For people: "readOnly", "300 ms"; "-" where nothing is said and there is no default.
   std::string (*text)(const method_traits& of);
-  /// As generated code says it: "::troupe::rpc::safety::read_only".
+  /// As generated code says it: "::troupe::rpc::idempotency::read_only".
   std::string (*expression)(const method_traits& of);
 };
 

@@ -2,26 +2,26 @@
 
 namespace troupe::rpc {
 
-std::string_view to_string(safety value) {
+std::string_view to_string(idempotency value) {
   switch (value) {
-    case safety::unsafe:
-      return "unsafe";
-    case safety::idempotent:
+    case idempotency::none:
+      return "none";
+    case idempotency::idempotent:
       return "idempotent";
-    case safety::read_only:
+    case idempotency::read_only:
       return "readOnly";
   }
   return "?";
 }
 
-std::string_view to_string(reentrancy value) {
+std::string_view to_string(call_cycle value) {
   switch (value) {
-    case reentrancy::allowed:
-      return "allowed";
-    case reentrancy::queued:
-      return "queued";
-    case reentrancy::refused:
-      return "refused";
+    case call_cycle::admit:
+      return "admit";
+    case call_cycle::queue:
+      return "queue";
+    case call_cycle::reject:
+      return "reject";
   }
   return "?";
 }

@@ -45,6 +45,6 @@ std::uint64_t span_of(attempt_id attempt, const identity& caller) {
   return mix(attempt.value ^ caller.epoch.value);
 }
 std::uint64_t span_of(call_id call, const identity& caller) { return mix(~call.value ^ caller.epoch.value); }
-std::uint64_t span_below(std::uint64_t attempt) { return mix(~attempt); }
+std::uint64_t server_span_of(std::uint64_t attempt) { return mix(~attempt); }
 
 }  // namespace troupe::rpc

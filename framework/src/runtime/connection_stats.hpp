@@ -27,7 +27,7 @@ inline std::string proof_of(const net::connection& which) {
     case net::proof::retired_key:
       return "retired key";
     default:
-      return "nothing";
+      return "none";
   }
 }
 

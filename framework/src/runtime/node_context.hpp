@@ -13,8 +13,8 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/detail/runtime/logger.hpp>
+#include <troupe/net/connection_limits.hpp>
 #include <troupe/net/keep_alive.hpp>
-#include <troupe/net/link_limits.hpp>
 
 #include "base/event_counts.hpp"
 #include "net/connector.hpp"
@@ -49,9 +49,9 @@ struct node_context {
   std::string zone;
   own_identity self;
   endpoint address;  // what others dial
-  net::link_limits links;
+  net::connection_limits links;
   net::connector connector;  // of all its links
-  net::keep_alive_options keep_alive;
+  net::keepalive_options keep_alive;
   wire::feature_set features = wire::feature_set::all();  // that this node speaks
   bool is_private = false;             // its links are for those who show a key of the cluster
   std::optional<principal> certified;  // the principal in its certificate, if it has one

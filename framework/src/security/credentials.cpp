@@ -110,7 +110,7 @@ result<credentials> make_credentials(key_pair pair, std::vector<certificate> aut
 
 error in_files(const certificate_files& files, const error& problem) {
   return {problem.code, "the certificate " + files.certificate +
-                            (files.key.empty() ? "" : " with the key " + files.key) + ": " + problem.text};
+                            (files.key.empty() ? "" : " with the key " + files.key) + ": " + problem.message};
 }
 
 }  // namespace

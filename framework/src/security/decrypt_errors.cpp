@@ -19,10 +19,10 @@ std::string refusal_text(decrypt_status why, bytes_view what) {
     case decrypt_status::unknown_key:
       return "it is sealed with key " + id_in(what) +
              ", which this node does not have: give its sender a key of this cluster by hand, see troupe "
-             "keys";
+             "keyring";
     case decrypt_status::forgotten_key:
       return "it is sealed with key " + id_in(what) +
-             ", which was retired for good: give its sender the key of today by hand, see troupe keys";
+             ", which was retired for good: give its sender the key of today by hand, see troupe keyring";
     case decrypt_status::misdirected:
       return "it is for another process";
     case decrypt_status::replayed:
@@ -37,8 +37,8 @@ std::string refusal_text(decrypt_status why, bytes_view what) {
 
 void decrypt_errors::count(event_counts& into) const {
   const auto refused = [&](decrypt_status why) { return times_[static_cast<std::size_t>(why)]; };
-  into.insert(into.end(), {{"gossip_unsealed", refused(decrypt_status::unsealed)},
-                           {"gossip_malformed_seals", refused(decrypt_status::malformed)},
+  into.insert(into.end(), {{"gossip_plaintext_rejected", refused(decrypt_status::unsealed)},
+                           {"gossip_malformed_ciphertexts", refused(decrypt_status::malformed)},
                            {"gossip_unknown_keys", refused(decrypt_status::unknown_key)},
                            {"gossip_forgotten_keys", refused(decrypt_status::forgotten_key)},
                            {"gossip_misdirected", refused(decrypt_status::misdirected)},

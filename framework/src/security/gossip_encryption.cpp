@@ -33,13 +33,13 @@ std::string_view text_of(bytes_view bytes) {
 }  // namespace
 
 gossip_encryption::gossip_encryption(const identity& self, std::string node, const std::string& cluster,
-                                     keyring keys, std::size_t members_max, owner& told)
+                                     keyring keys, std::size_t max_members, owner& told)
     : self_(self),
       node_(std::move(node)),
       owner_(told),
       ring_(std::move(keys)),
-      packets_(cluster, draw_salt(), 2 * members_max),
-      streams_(cluster, draw_salt(), 2 * members_max) {}
+      packets_(cluster, draw_salt(), 2 * max_members),
+      streams_(cluster, draw_salt(), 2 * max_members) {}
 
 // --- Packets ---------------------------------------------------------------------------------------
 
@@ -56,7 +56,7 @@ std::vector<std::byte> gossip_encryption::seal(std::vector<std::byte> packet, co
 std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view packet, const endpoint& from,
                                                                   time_point now) {
   if ((!on() || takes_plain_) && !looks_sealed(packet)) {
-    plain_ += on() ? 1 : 0;
+    plaintext_packets_ += on() ? 1 : 0;
     return arrival{{packet.begin(), packet.end()}};
   }
   opened got;
@@ -79,7 +79,7 @@ std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view pac
   if (got.message.size() < teller_bytes || got.whom == meant_for::earlier_life) return std::nullopt;
   const identity teller{{get<std::uint64_t>(got.message.data())},
                         {get<std::uint64_t>(got.message.data() + 8)}};
-  ++heard_rings_;
+  ++keyring_updates_received_;
   if (take_ring(text_of(bytes_view(got.message).subspan(teller_bytes))) && ring_.digest() != got.ring_digest)
     tell_ring(teller, from, got.with, now);
   return std::nullopt;
@@ -87,7 +87,7 @@ std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view pac
 
 bool gossip_encryption::settle_rings(const arrival& with, const identity& sender, const endpoint& at,
                                      time_point now) {
-  if (with.under_retired) ++under_retired_;
+  if (with.under_retired) ++retired_key_messages_;
   // Not for a packet to an earlier life: who repeats old packets would use up what may be told.
   if (with.whom == meant_for::this_life && (with.other_ring || with.under_retired))
     tell_ring(sender, at, with.with, now);
@@ -101,9 +101,9 @@ void gossip_encryption::tell_ring(const identity& who, const endpoint& at, key_i
   }
   // With the key that it has for certain; merging may have forgotten it meanwhile.
   const auto* const with = ring_.find(under);
-  if (tells_left_ == 0 || with == nullptr || !with->secret) return void(++not_told_);
+  if (tells_left_ == 0 || with == nullptr || !with->secret) return void(++keyring_updates_withheld_);
   --tells_left_;
-  ++told_;
+  ++keyring_updates_sent_;
   std::vector<std::byte> message(teller_bytes);
   put(message.data(), self_.node.value);
   put(message.data() + 8, self_.epoch.value);
@@ -117,7 +117,7 @@ bool gossip_encryption::take_ring(std::string_view text) {
   const auto told = parse_ring(text);
   if (!told) {
     owner_.on_notice(owner::severity::error,
-                     "ignored a ring of gossip keys from a node that has a key: " + told.error().text);
+                     "ignored a ring of gossip keys from a node that has a key: " + told.error().message);
     return false;
   }
   if (ring_.merge(*told)) owner_.on_ring_changed(ring_);
@@ -181,14 +181,14 @@ result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view
   on_it.heard = got.name;
   on_it.with = got.with;
   if (got.what == content::ring) {
-    ++heard_rings_;
+    ++keyring_updates_received_;
     const auto before = ring_.digest();
     on_it.learned = take_ring(text_of(got.message)) && ring_.digest() != before;
     return error{code::unauthenticated, "this node's keys were of yesterday: it was told those of today"};
   }
   const auto* const key = ring_.find(got.with);
   if (answering && key != nullptr && key->standing != key_state::held) {
-    ++under_retired_;
+    ++retired_key_messages_;
     const auto text = to_text(ring_);
     last_words =
         streams_.seal(*key, content::ring, recipient::of_answer_to(got.name), ring_.digest(), view(text));
@@ -239,13 +239,13 @@ void gossip_encryption::look_at_age(std::uint64_t today) {
 
 void gossip_encryption::count(event_counts& into) const {
   refused_.count(into);
-  into.insert(into.end(), {{"gossip_plain_packets", plain_},
-                           {"gossip_under_retired_keys", under_retired_},
-                           {"gossip_unaddressed", unaddressed_},
-                           {"gossip_rings_told", told_},
-                           {"gossip_rings_not_told", not_told_},
-                           {"gossip_rings_heard", heard_rings_},
-                           {"gossip_windows_evicted", packets_.evicted() + streams_.evicted()}});
+  into.insert(into.end(), {{"gossip_plaintext_accepted", plaintext_packets_},
+                           {"gossip_retired_key_messages", retired_key_messages_},
+                           {"gossip_unencryptable_messages", unaddressed_},
+                           {"keyring_updates_sent", keyring_updates_sent_},
+                           {"keyring_updates_withheld", keyring_updates_withheld_},
+                           {"keyring_updates_received", keyring_updates_received_},
+                           {"gossip_replay_windows_evicted", packets_.evicted() + streams_.evicted()}});
 }
 
 }  // namespace troupe::security

@@ -44,10 +44,10 @@ class gossip_encryption {
     virtual void on_ring_changed(const keyring& now) = 0;
   };
 
-  /// `self`: this process; `node`: its name, for errors. `members_max`: how many there may be in the cluster
+  /// `self`: this process; `node`: its name, for errors. `max_members`: how many there may be in the cluster
   /// `cluster`. `told` outlives this, and is not called before the constructor has returned.
   gossip_encryption(const identity& self, std::string node, const std::string& cluster, keyring keys,
-                    std::size_t members_max, owner& told);
+                    std::size_t max_members, owner& told);
 
   /// Whether there is a key. Never again false once true.
   bool on() const { return !ring_.empty(); }
@@ -144,7 +144,8 @@ class gossip_encryption {
   time_point tells_since_ = time_point::min();
 
   decrypt_errors refused_;
-  std::uint64_t plain_ = 0, unaddressed_ = 0, told_ = 0, not_told_ = 0, heard_rings_ = 0, under_retired_ = 0;
+  std::uint64_t plaintext_packets_ = 0, unaddressed_ = 0, keyring_updates_sent_ = 0,
+                keyring_updates_withheld_ = 0, keyring_updates_received_ = 0, retired_key_messages_ = 0;
 };
 
 }  // namespace troupe::security

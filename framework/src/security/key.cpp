@@ -54,7 +54,7 @@ result<key> key::parse(std::string_view text) {
     if (key found(secret); found.to_text() == text) return found;
   }
   return error{code::invalid_argument,
-               "that is no gossip key: a key is 44 characters of base64, as troupe keys new writes it"};
+               "that is no gossip key: a key is 44 characters of base64, as troupe keyring new writes it"};
 }
 
 std::string key::to_text() const {

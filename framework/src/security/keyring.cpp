@@ -12,7 +12,7 @@ namespace troupe::security {
 namespace {
 
 error no_key(key_id id) {
-  return {code::not_found, "the ring has no key " + to_string(id) + ": troupe keys shows what there is"};
+  return {code::not_found, "the ring has no key " + to_string(id) + ": troupe keyring shows what there is"};
 }
 
 /// The greater of each. `into` and `from` are about one key.
@@ -55,7 +55,7 @@ result<key_id> keyring::install(const key& fresh) {
         code::resource_exhausted,
         "the ring is full with " + std::to_string(keys_max) +
             " keys, of which the retired ones let nodes come back that were away: retire one that is "
-            "held, wait until one is forgotten, or forget it at once (troupe keys retire ID "
+            "held, wait until one is forgotten, or forget it at once (troupe keyring retire ID "
             "--compromised)"};
   entries_.push_back({id, key_state::held, entries_.empty() ? std::uint64_t{1} : 0, 0, fresh});
   settle();
@@ -80,7 +80,7 @@ result<void> keyring::retire(key_id id, retirement how, wall_seconds now) {
   if (wanted == primary())
     return error{
         code::failed_precondition,
-        "key " + to_string(id) + " is the primary one: let another be used first (troupe keys use ID)"};
+        "key " + to_string(id) + " is the primary one: let another be used first (troupe keyring use ID)"};
   if (wanted->retired_at == 0) wanted->retired_at = std::max(now, wall_seconds{1});
   wanted->standing =
       std::max(wanted->standing, how == retirement::compromised ? key_state::forgotten : key_state::retired);
@@ -163,7 +163,7 @@ std::uint32_t keyring::digest() const {
 // --- Text ------------------------------------------------------------------------------------------
 
 std::string to_text(const keyring& what) {
-  std::string text = "# Gossip keys of a Troupe cluster: secret. `troupe keys` changes them.\n";
+  std::string text = "# Gossip keys of a Troupe cluster: secret. `troupe keyring` changes them.\n";
   for (const auto& one : what.entries()) {
     text += "key " + to_string(one.id) + " " + std::string(to_string(one.standing)) +
             " use=" + std::to_string(one.use);
@@ -248,7 +248,7 @@ result<keyring> parse_ring(std::string_view text) {
       if (!next_word(rest).empty()) return bad("there is more on the line than a key");
       return ring_entry{alone->id(), key_state::held, ++bare == 1 ? std::uint64_t{1} : 0, 0, *alone};
     }();
-    if (!entry) return bad("line " + std::to_string(number) + ": " + entry.error().text);
+    if (!entry) return bad("line " + std::to_string(number) + ": " + entry.error().message);
     if (read.find(entry->id) != nullptr)
       return bad("line " + std::to_string(number) + ": key " + to_string(entry->id) + " is there twice");
     read.entries_.push_back(std::move(*entry));

@@ -1,4 +1,4 @@
-// What a person may have done to a ring of keys, in words: the orders that `troupe keys` seals and sends.
+// What a person may have done to a ring of keys, in words: the orders that `troupe keyring` seals and sends.
 //
 //   install KEY             one more key, held and not yet used
 //   use ID                  what is sealed from now on is sealed with it

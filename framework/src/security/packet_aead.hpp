@@ -33,7 +33,7 @@
 //   sees sizes, times, addresses, key ids, salts, numbers, and when the receiver of a packet was started. It
 //   cannot read, change or invent a message, nor have one heard twice. Dropping and delaying looks like a bad
 //   network, and is dealt with as one. Forged packets cost a node 2.5 us each, real ones 0.5 us
-//   (tools/benchmarks/sealing_bench.cpp).
+//   (tools/benchmarks/encryption_bench.cpp).
 // - An insider, who has a key of the ring: it is a member, and can say anything about anybody. Nothing tells
 //   members apart. Who has the old key and recorded a change of keys has the new one, too, as it travelled
 //   under the old one: after a theft, give out a new key by hand.

@@ -45,7 +45,7 @@ service_report report_of(const hosted_service& service, time_point now) {
           .in_flight = service.core.in_flight(),
           .overdue = service.core.overdue(),
           .streams = service.streams,
-          .limit = service.spec.how.in_flight_max,
+          .limit = service.spec.how.max_in_flight,
           .queued = unfinished - std::min(unfinished, service.gauges.times.under_way().serving),
           .congested = now <= service.gauges.congested_until.load(std::memory_order_relaxed),
           .counted = service.core.counters(),

@@ -32,7 +32,7 @@ namespace troupe::server {
 struct service_spec {
   std::string name;
   std::uint64_t interface_id = 0;
-  hosting how;
+  service_config how;
   request_handler_factory make;
   security::authorizer authorizer;  // lists the methods; requests for any other are rejected
 };

@@ -106,7 +106,7 @@ void incoming_request::expire() {
 void incoming_request::reject(const admission::rejection& rejected) {
   rejection_ = std::make_unique<admission::rejection>(rejected);
   const auto advice = admission::is_caused_by_load(rejected.reason) ? admission::retry_advice_for(kind())
-                                                                    : rpc::advice::may_retry;
+                                                                    : rpc::retry_advice::may_retry;
   fail(admission::code_of(rejected.reason), admission::describe(rejected), executed::no, advice);
 }
 
@@ -125,7 +125,7 @@ void incoming_request::bounce() {
   outcome_ = outcome::failed;
 }
 
-void incoming_request::fail(code code, std::string_view text, executed was, rpc::advice advice) {
+void incoming_request::fail(code code, std::string_view text, executed was, rpc::retry_advice advice) {
   const auto how = was == executed::yes ? wire::ending::executed : wire::ending::refused;
   reply_.fail({.code = code, .how = how, .advice = advice, .text = text});
   // What the server learns of a request with a stream is how its head came about.

@@ -117,7 +117,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   /// Identifies the original caller of its chain, and the method that it called. REQUIRES: `came_from`.
   admission::flow_id flow() const;
   rpc::attempt_kind kind() const {
-    return number() > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first;
+    return number() > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first;
   }
   admission::arriving_request as_arriving() const {
     return {.criticality = criticality(),
@@ -128,7 +128,7 @@ class incoming_request final : public runtime::queued_request, public wire::recy
   /// REQUIRES: `came_from`.
   const identity& caller() const { return sender_->self; }
   const std::string& caller_name() const { return sender_->name; }
-  const principal* caller_shown() const { return sender_->shown ? &*sender_->shown : nullptr; }
+  const principal* peer_identity() const { return sender_->shown ? &*sender_->shown : nullptr; }
   const std::string& forwarded_by() const { return sender_->forwarded_by; }
   /// The caller's memory budget; null for callers in this process.
   const std::shared_ptr<peer_budget>& budget() const { return memory_.budget; }
@@ -198,7 +198,8 @@ class incoming_request final : public runtime::queued_request, public wire::recy
 
   capnp::AnyPointer::Builder results() { return reply_.results(); }
   /// Replaces whatever results there were.
-  void fail(code code, std::string_view text, executed was, rpc::advice advice = rpc::advice::may_retry);
+  void fail(code code, std::string_view text, executed was,
+            rpc::retry_advice advice = rpc::retry_advice::may_retry);
   /// Not executed: admission control has rejected it.
   void reject(const admission::rejection& rejected);
   /// Not executed: there is too little time left for it.

@@ -62,8 +62,8 @@ ingress::ingress(const runtime::node_context& shared, const server_options& opti
       others_(std::move(others)),
       loop_(shared.engine.loop()),
       // Or they would keep those out that could say who they are.
-      handshakes_(std::min(options.strangers_max, net::descriptors_max() / 4)),
-      peers_(options, shared.links.frames.words_max * sizeof(capnp::word)),
+      handshakes_(std::min(options.max_pending_handshakes, net::descriptors_max() / 4)),
+      peers_(options, shared.links.frames.max_message_size),
       local_requests_(std::make_shared<runtime::inbox<wire::frame>>()),
       complain_(shared.log, "links") {
   auto own = sender_of(shared.self, shared.name, shared.certified ? &*shared.certified : nullptr, true);
@@ -71,18 +71,18 @@ ingress::ingress(const runtime::node_context& shared, const server_options& opti
   local_.node = std::make_shared<const sender>(std::move(own));
   local_.features = shared.features;
   add_listener(std::move(listening));
-  if (!shared.links.nearby) return;
+  if (!shared.links.unix_sockets) return;
   if (auto near = net::listen_nearby(shared.address))
     add_listener(std::move(*near));
   else
-    shared.log->info("others on this machine come by TCP: {}", near.error().text);
+    shared.log->info("others on this machine come by TCP: {}", near.error().message);
 }
 
 void ingress::add_listener(net::owned_fd listening) {
   listeners_.push_back(std::make_unique<net::listener>(
       loop_, std::move(listening), [this](net::owned_fd fd, endpoint from) { accept(std::move(fd), from); },
       [this] {
-        ++counted_.turned_away;
+        ++counted_.rejected;
         complain_("one was turned away: this process has no file descriptors left (ulimit -n)");
       }));
 }
@@ -109,9 +109,9 @@ void ingress::close(const std::string& why) {
 
 void ingress::accept(net::owned_fd fd, endpoint from) {
   ++counted_.accepted;
-  const bool is_full = connections_.size() >= options_.links_max;
-  if (is_full || !accepting_) ++counted_.turned_away;
-  if (!accepting_ || connections_.size() >= options_.links_max + farewells_max) return;
+  const bool is_full = connections_.size() >= options_.max_connections;
+  if (is_full || !accepting_) ++counted_.rejected;
+  if (!accepting_ || connections_.size() >= options_.max_connections + farewells_max) return;
   const auto number = ++last_link_;
   auto& peer = connections_[number];
   peer.connection = shared_.connector.adopt(std::move(fd), from, *this);
@@ -120,13 +120,13 @@ void ingress::accept(net::owned_fd fd, endpoint from) {
   peer.from = from;
   peer.accepted = peer.heard = runtime::now();
   peer.surplus = is_full;
-  if (is_full) complain_("one from " + to_string(from) + " was turned away: " + too_many().text);
+  if (is_full) complain_("one from " + to_string(from) + " was turned away: " + too_many().message);
   const auto pushed_out = handshakes_.add(number, from);
   peer.connection->start();
   if (!pushed_out) return;
   const auto& oldest = connections_.at(*pushed_out);
   complain_("one from " + to_string(oldest.from) +
-            " had to make room: too many have not said hello (server.strangers_max)");
+            " had to make room: too many have not said hello (server.max_pending_handshakes)");
   oldest.connection->close("it made room for others");
 }
 
@@ -138,8 +138,8 @@ error ingress::keyless() {
 
 error ingress::too_many() const {
   return {code::resource_exhausted, "node " + shared_.name + " takes no more: there are " +
-                                        std::to_string(options_.links_max) +
-                                        " links already (server.links_max)"};
+                                        std::to_string(options_.max_connections) +
+                                        " links already (server.max_connections)"};
 }
 
 void ingress::on_open(net::connection& which) {
@@ -157,7 +157,7 @@ void ingress::on_closed(net::connection& which, const std::string& why) {
   auto node = connections_.extract(which.tag);
   auto& peer = node.mapped();
   set_partial_bytes(peer, 0);
-  if (peer.who.node == nullptr) ++counted_.never_introduced;
+  if (peer.who.node == nullptr) ++counted_.incomplete_handshakes;
   if (which.failed_to_open()) {
     ++counted_.failed_handshakes;
     complain_("one from " + to_string(peer.from) + " did not get in: " + why);
@@ -200,13 +200,13 @@ void ingress::close_overdue(time_point now) {
       overdue.emplace_back(peer.connection.get(), "the write timeout expired");
       continue;
     }
-    if (peer.who.node == nullptr && now - peer.accepted > options_.hello_within)
+    if (peer.who.node == nullptr && now - peer.accepted > options_.handshake_timeout)
       overdue.emplace_back(peer.connection.get(), "it did not say hello in time");
-    else if (now - peer.heard > options_.idle_max)
+    else if (now - peer.heard > options_.idle_timeout)
       overdue.emplace_back(peer.connection.get(), "nothing was heard from it, not even a ping");
     else if (peer.connection->proof_ends() <= today)
       overdue.emplace_back(peer.connection.get(), "its certificate has ended");
-    else if (now - peer.accepted > shared_.links.age_max + wire::time_allowed_max)
+    else if (now - peer.accepted > shared_.links.max_connection_age + wire::time_allowed_max)
       overdue.emplace_back(peer.connection.get(), "it is too old, and its caller has made no other one");
   }
   for (const auto& [connection, why] : overdue) connection->close(why);
@@ -247,8 +247,8 @@ void ingress::on_frames(net::connection& which, std::vector<wire::frame>& frames
     const auto read = read_frame(number, peer, std::move(frame));
     if (!read) {
       ++counted_.bad_frames;
-      complain_("closed the one from " + to_string(peer.from) + ": " + read.error().text);
-      which.close(read.error().text);
+      complain_("closed the one from " + to_string(peer.from) + ": " + read.error().message);
+      which.close(read.error().message);
     }
     if (which.state() != net::connection::phase::open) return;
   }
@@ -303,8 +303,8 @@ result<void> ingress::read_hello(link_number number, inbound& peer, const wire::
       is_stranger ? result<wire::feature_set>(keyless()) : wire::agree(*hello, own, connection.named());
   const auto budget = agreed ? add_peer(peer, hello->from.node) : agreed.error();
   if (!budget) {
-    ++counted_.refused_hellos;
-    complain_("refused a hello from " + to_string(peer.from) + ": " + budget.error().text);
+    ++counted_.rejected_handshakes;
+    complain_("refused a hello from " + to_string(peer.from) + ": " + budget.error().message);
     refuse(connection, budget.error());
     return {};
   }
@@ -328,7 +328,7 @@ void ingress::read_local(time_point now) {
   for (auto& frame : local_frames_) {
     auto opened = wire::open<incoming_request>(std::move(frame), shared_.links.frames, now);
     if (!opened)
-      shared_.log->error("a local request: {}", opened.error().text);
+      shared_.log->error("a local request: {}", opened.error().message);
     else if ((*opened)->message().kind() == wire::frame_kind::cancel)
       dispatcher_.cancel(local_, wire::read_cancel((*opened)->message()).attempt);
     else if ((*opened)->message().kind() == wire::frame_kind::credit)
@@ -379,7 +379,7 @@ result<void> ingress::read_sync(link_number number, inbound& peer, const wire::m
   const auto before = std::exchange(peer.sync, inbound::sync::answering);
   if (before == inbound::sync::answering)
     return error{code::invalid_argument, "a sync's message before the answer to the one before"};
-  counted_.exchanges += before == inbound::sync::none ? 1 : 0;
+  counted_.syncs_served += before == inbound::sync::none ? 1 : 0;
   others_.exchange(number, peer.who.node->shown, {said->begin(), said->end()},
                    [this, number](const std::vector<std::byte>& answer, const std::string& why) {
                      answer_sync(number, answer, why);
@@ -403,15 +403,15 @@ void ingress::answer_sync(link_number number, const std::vector<std::byte>& answ
 void ingress::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
   for (const auto& [number, peer] : connections_)
     links.push_back(runtime::report_of(*peer.connection, peer.who.node ? peer.who.node->name : "",
-                                       to_string(peer.from), peer.who.node ? "open" : "not introduced"));
-  counted.insert(counted.end(), {{"links_accepted", counted_.accepted},
-                                 {"links_turned_away", counted_.turned_away},
+                                       to_string(peer.from), peer.who.node ? "open" : "handshaking"));
+  counted.insert(counted.end(), {{"connections_accepted", counted_.accepted},
+                                 {"connections_rejected", counted_.rejected},
                                  {"handshakes_failed", counted_.failed_handshakes},
-                                 {"hellos_refused", counted_.refused_hellos},
+                                 {"handshakes_rejected", counted_.rejected_handshakes},
                                  {"bad_frames", counted_.bad_frames},
-                                 {"links_closed", counted_.closed},
-                                 {"links_never_introduced", counted_.never_introduced},
-                                 {"exchanges_answered", counted_.exchanges},
+                                 {"connections_closed", counted_.closed},
+                                 {"handshakes_incomplete", counted_.incomplete_handshakes},
+                                 {"gossip_syncs_served", counted_.syncs_served},
                                  {"load_queries", counted_.load_queries}});
 }
 

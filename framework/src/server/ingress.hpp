@@ -113,8 +113,8 @@ class ingress final : public net::connection::owner {
     std::uint64_t received_bytes = 0;
   };
   struct counted_events {
-    std::uint64_t accepted = 0, turned_away = 0, failed_handshakes = 0, refused_hellos = 0, bad_frames = 0,
-                  closed = 0, never_introduced = 0, exchanges = 0, load_queries = 0;
+    std::uint64_t accepted = 0, rejected = 0, failed_handshakes = 0, rejected_handshakes = 0, bad_frames = 0,
+                  closed = 0, incomplete_handshakes = 0, syncs_served = 0, load_queries = 0;
   };
 
   void on_open(net::connection& which) override;

@@ -38,14 +38,14 @@ bool ingress::waits_for_other_link(const inbound& peer) const {
   if (peer.unfinished == 0 || peer.who.node == nullptr) return false;
   const partial_messages::entry link{peer.unfinished, peer.connection->tag};
   return peer.limits.partial->must_wait(link, peer.who.node->budget->partial_bytes_max()) ||
-         partial_.must_wait(link, options_.request_bytes_max);
+         partial_.must_wait(link, options_.max_request_bytes);
 }
 
 void ingress::close_blocking_link() {
   constexpr std::uint64_t progress_min = 4u << 20;
   const auto blocking_link = [this]() -> link_progress {
     const auto largest = partial_.largest();
-    if (partial_.bytes() - largest.bytes <= options_.request_bytes_max) return {};
+    if (partial_.bytes() - largest.bytes <= options_.max_request_bytes) return {};
     return {largest.link, connections_.at(largest.link).connection->received_bytes()};
   };
   if (const auto current = blocking_link();
@@ -54,7 +54,7 @@ void ingress::close_blocking_link() {
     const auto& peer = connections_.at(current.link);
     complain_("closed the link from " + to_string(peer.from) +
               ": it sent a large message at less than 4 MiB/s while other links waited for its memory; raise "
-              "server.request_bytes_max to receive more messages at once");
+              "server.max_request_bytes to receive more messages at once");
     peer.connection->close("other links waited for its partial message");
   }
   blocking_ = blocking_link();

@@ -1,6 +1,6 @@
 // The memory budget of one peer: what a node holds on its behalf, over all of its links.
 //
-// With a limit of L bytes (`server.peer_bytes_max`):
+// With a limit of L bytes (`server.max_peer_bytes`):
 //
 //   unsent responses > L/4             backpressure: no handler starts, no stream sends, no link is read
 //   total > L/2, with 1 MiB unsent     the same

@@ -16,7 +16,7 @@ namespace {
 /// The service whose handler made the call, as a label for metrics. Clients host no services, so their claim
 /// is ignored.
 std::string_view calling_service(const incoming_request& request) {
-  const auto* const certificate = request.caller_shown();
+  const auto* const certificate = request.peer_identity();
   if (certificate != nullptr && certificate->kind != principal_kind::node) return {};
   return rpc::last_in_chain(request.chain());
 }
@@ -56,7 +56,7 @@ bool may_copy(const incoming_request& request, std::size_t words) {
 
 /// `why` outlives it.
 wire::failure executed(const error& why) {
-  return {.code = why.code, .how = wire::ending::executed, .text = why.text};
+  return {.code = why.code, .how = wire::ending::executed, .text = why.message};
 }
 
 }  // namespace
@@ -65,10 +65,10 @@ request_dispatcher::request_dispatcher(const runtime::node_context& shared, cons
                                        collaborators others)
     : shared_(shared),
       others_(std::move(others)),
-      admission_(options.request_bytes_max, shared.self.node().value ^ shared.self.epoch().value),
+      admission_(options.max_request_bytes, shared.self.node().value ^ shared.self.epoch().value),
       log_denial_(shared.log, "authorization"),
       outbox_(std::make_shared<outbox>()),
-      streams_max_(options.streams_max) {}
+      streams_max_(options.max_streams) {}
 
 void request_dispatcher::open(std::function<void()> wake, std::function<void()> left) {
   outbox_->open(
@@ -101,7 +101,7 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
   }
   if (!charge_or_reject(*request)) return answer(std::move(request));
   auto arriving = request->as_arriving();
-  if (!from.features.has(wire::feature::bouncing)) arriving.bounce_at = 0;
+  if (!from.features.has(wire::feature::redirects)) arriving.bounce_at = 0;
   const auto decision = admission_.admit(of->core, arriving, [&] { return of->gauges.times.under_way(); });
   switch (decision.action) {
     case admission::admission_decision::kind::admit:
@@ -127,9 +127,9 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& from
   }
   request.set_method_number(authorizer.number_of(*method));
   if (const auto allowed = authorizer.authorize(*method, from.peer, request.on_behalf_of()); !allowed) {
-    log_denial_("denied a request from " + from.name + ": " + allowed.error().text);
+    log_denial_("denied a request from " + from.name + ": " + allowed.error().message);
     // A denial is final. Reporting it as executed keeps the caller from looking for a more lenient replica.
-    request.fail(allowed.error().code, allowed.error().text, incoming_request::executed::yes);
+    request.fail(allowed.error().code, allowed.error().message, incoming_request::executed::yes);
     return false;
   }
   if (const auto principal = request.on_behalf_of(); !principal.empty())
@@ -261,7 +261,7 @@ void request_dispatcher::free_if_overdue(incoming_request& request, time_point n
 void request_dispatcher::send(std::unique_ptr<incoming_request> request, const client_session& to) const {
   auto& envelope = request->reply().message();
   const auto words = wire::message_words(envelope);
-  const bool is_too_long = words > shared_.links.frames.words_max;
+  const bool is_too_long = words > shared_.links.frames.max_message_words();
   const bool is_chunked = to.connection != nullptr && to.connection->needs_chunking(words);
   if (is_too_long || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
     const auto why =
@@ -271,7 +271,7 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request, const c
     instead.set_load(request->reply().load());
     // If the response is merely lost, the caller may retry a call that is safe to repeat.
     const auto how = is_too_long ? wire::ending::executed : wire::ending::abandoned;
-    instead.fail({.code = why.code, .how = how, .text = why.text});
+    instead.fail({.code = why.code, .how = how, .text = why.message});
     return send(instead.message(), to);
   }
   if (!is_chunked) return send(envelope, to);
@@ -280,7 +280,8 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request, const c
 }
 
 error request_dispatcher::too_long(std::string_view what, std::size_t words) const {
-  return {code::resource_exhausted, std::string(what) + " " + wire::too_long(words, shared_.links.frames)};
+  return {code::resource_exhausted,
+          std::string(what) + " " + wire::describe_oversize(words, shared_.links.frames)};
 }
 
 void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session& to) const {
@@ -297,7 +298,7 @@ void request_dispatcher::forward(stream_part part) {
   auto* const to = part.of->notes.from;
   if (to == nullptr) return;
   const auto words = part.frames.size() / sizeof(capnp::word);
-  if (words <= shared_.links.frames.words_max)
+  if (words <= shared_.links.frames.max_message_words())
     return send_in_turn(part.of->attempt(), std::move(part.frames), *to);
   const auto why = too_long("an item takes", words);
   send_end(*part.of, executed(why), *to);
@@ -359,9 +360,9 @@ std::optional<error> request_dispatcher::refusal_of_stream(incoming_request& req
     return error{code::unimplemented, "the release of its caller knows no streams"};
   if (streams_ > streams_max_)
     return error{code::resource_exhausted, "node " + shared_.name + " has " + std::to_string(streams_max_) +
-                                               " streams open already (server.streams_max)"};
+                                               " streams open already (server.max_streams)"};
   const auto words = wire::message_words(request.reply().message());
-  if (words > shared_.links.frames.words_max) return too_long("the results take", words);
+  if (words > shared_.links.frames.max_message_words()) return too_long("the results take", words);
   if (request.is_response_over_budget() || !may_copy(request, words))
     return too_many_unread_responses(*request.budget());
   if (head_bytes > 0 && !request.budget()->admits(head_bytes))

@@ -12,7 +12,7 @@ error request_dispatcher::too_many_unread_responses(const peer_budget& budget) c
   return {code::resource_exhausted,
           "node " + shared_.name + " already holds " + format_bytes(budget.used(memory_use::responses)) +
               " of this caller's unread responses; make fewer calls at once, or raise " +
-              "server.peer_bytes_max (" + format_bytes(budget.bytes_max()) + ")"};
+              "server.max_peer_bytes (" + format_bytes(budget.bytes_max()) + ")"};
 }
 
 bool request_dispatcher::charge_or_reject(incoming_request& request) {

@@ -27,7 +27,7 @@ server_actor::server_actor(caf::actor_config& config, caf::execution_unit* where
                    .wake_by = [this](time_point at) { timer_->ring_by(at); }}),
       ingress_(shared, options, std::move(listening), supervisor_.services(), dispatcher_,
                std::move(others.membership)),
-      stuck_after_(options.stuck_after),
+      stuck_after_(options.stuck_timeout),
       on_stuck_changed_(std::move(others.on_stuck_changed)),
       last_check_(runtime::now()) {}
 

@@ -164,7 +164,7 @@ void supervisor::detect_stuck_services(time_point now, duration threshold, const
       if (instance.stuck && !was_stuck)
         shared_.log->error(
             "an instance of service {} is stuck: it has work, but made no progress for {} "
-            "(server.stuck_after); "
+            "(server.stuck_timeout); "
             "look for a handler that blocks or loops, here or in a service that shares the pool",
             name, format_duration(threshold));
       if (was_stuck && !instance.stuck)

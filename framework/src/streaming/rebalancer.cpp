@@ -7,12 +7,12 @@ namespace troupe::streaming {
 void rebalancer::on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count,
                                   time_point now) {
   if (window_ <= duration{0} || random_.below(replica_count) != 0) return;
-  const auto delay = std::chrono::duration_cast<duration>(window_ * random_.unit());
+  const auto delay = std::chrono::duration_cast<duration>(window_ * random_.uniform());
   moves_.insert_or_assign(stream.value, move{stream, replica, now + delay});
 }
 
 void rebalancer::on_connection_replaced(attempt_id stream, duration window, time_point now) {
-  const auto delay = from_seconds(random_.unit() * to_seconds(window));
+  const auto delay = from_seconds(random_.uniform() * to_seconds(window));
   moves_.insert_or_assign(stream.value, move{stream, std::nullopt, now + delay});
 }
 

@@ -50,7 +50,7 @@ cluster::cluster(std::uint64_t seed)
       random(seed),
       subnet(fmt::format("127.{}.{}.", 1 + ::getpid() / 256 % 254, ::getpid() % 256)),
       journal_(std::make_shared<test_log>()) {
-  options.faults = fault_injection::allowed;
+  options.allow_faults = true;
 }
 
 cluster::~cluster() {
@@ -109,7 +109,7 @@ node& cluster::caller() {
 node_options cluster::options_of(const std::string& node_called, node_options wanted) const {
   wanted.name = node_called;
   wanted.log.sink = journal_->sink_of(node_called);
-  wanted.links.nearby = false;
+  wanted.connections.unix_sockets = false;
   for (const auto& other : places_)
     if (other.address && other.name != node_called) wanted.join.push_back(to_string(other.address));
   return wanted;
@@ -156,7 +156,7 @@ void cluster::start(std::size_t which) {
     drain(which);
     throw;
   }
-  it.running->ready();
+  it.running->mark_ready();
   it.is_set_up = true;
 }
 
@@ -172,7 +172,7 @@ bool cluster::all_agree(absent those) {
       if (!is_there(it))
         return those == absent::ignored || seen->state == membership::state::dead ||
                seen->state == membership::state::left;
-      return seen->self == it.running->self() && seen->state == membership::state::alive &&
+      return seen->id == it.running->self() && seen->state == membership::state::alive &&
              seen->mode == membership::mode::ready;
     });
   };
@@ -196,8 +196,8 @@ void cluster::await_welcome() {
 void cluster::kill(std::size_t which) {
   const operation busy(*this);
   require_running(which);
-  note(which, "is killed");
-  halt(which, halted::for_good);
+  log_event(which, "is killed");
+  halt(which, halt_mode::killed);
   places_[which].is_frozen = false;
   node_test_peer(*std::exchange(places_[which].running, nullptr)).kill();
 }
@@ -205,7 +205,7 @@ void cluster::kill(std::size_t which) {
 void cluster::drain(std::size_t which) {
   operation busy(*this);
   thaw(which);
-  note(which, "is drained");
+  log_event(which, "is drained");
   busy.let_faults_come();
   std::exchange(places_[which].running, nullptr)->stop();
 }
@@ -220,21 +220,21 @@ void cluster::freeze(std::size_t which) {
   const operation busy(*this);
   require_running(which);
   if (places_[which].is_frozen) return;
-  halt(which, halted::for_now);
+  halt(which, halt_mode::paused);
   places_[which].is_frozen = true;
-  note(which, "is frozen");
+  log_event(which, "is frozen");
 }
 
 void cluster::thaw(std::size_t which) {
   const operation busy(*this);
   require_running(which);
   if (!places_[which].is_frozen) return;
-  note(which, "thaws");
-  halt(which, halted::no);
+  log_event(which, "thaws");
+  halt(which, halt_mode::running);
   places_[which].is_frozen = false;
 }
 
-void cluster::halt(std::size_t which, halted how) {
+void cluster::halt(std::size_t which, halt_mode how) {
   auto& it = places_[which];
   auto& loop = node_test_peer(*it.running).loop();
   if (!it.is_frozen) {
@@ -247,17 +247,17 @@ void cluster::halt(std::size_t which, halted how) {
     });
     standing.wait();
   }
-  if (how == halted::for_now) return;
-  if (how == halted::for_good) {  // what has come meanwhile is not read any more
+  if (how == halt_mode::paused) return;
+  if (how == halt_mode::killed) {  // what has come meanwhile is not read any more
     for (const auto& other : places_) loop.faults().set(other.name, other.address, {.drop_percent = 100});
     if (caller_) loop.faults().set(caller_->name(), caller_->address(), {.drop_percent = 100});
   }
   it.thawed.set_value();
 }
 
-link_fault cluster::apply_faults(std::size_t from, std::size_t to) {
+network_fault cluster::apply_faults(std::size_t from, std::size_t to) {
   const auto& it = places_[to];
-  link_fault worst;
+  network_fault worst;
   for (const auto& [way, how] : it.faults)
     if (way.first == from)
       worst = {std::max(worst.delay, how.delay), std::max(worst.drop_percent, how.drop_percent)};
@@ -270,16 +270,16 @@ link_fault cluster::apply_faults(std::size_t from, std::size_t to) {
   return worst;
 }
 
-void cluster::overlay(std::size_t from, std::size_t to, std::size_t layer, const link_fault& how) {
+void cluster::set_fault_layer(std::size_t from, std::size_t to, std::size_t layer, const network_fault& how) {
   const operation busy(*this);
   auto& faults = places_[checked(to)].faults;
   faults.erase({checked(from), layer});
-  if (how != link_fault{}) faults[{from, layer}] = how;
+  if (how != network_fault{}) faults[{from, layer}] = how;
   const auto all = apply_faults(from, to);
-  if (all == link_fault{}) return note(to, "hears " + name(from) + " again");
-  if (all.is_cut()) return note(to, "is cut off from " + name(from));
-  note(to, fmt::format("hears {} after {}, and loses {}%", name(from), format_duration(all.delay),
-                       all.drop_percent));
+  if (all == network_fault{}) return log_event(to, "hears " + name(from) + " again");
+  if (all.is_cut()) return log_event(to, "is cut off from " + name(from));
+  log_event(to, fmt::format("hears {} after {}, and loses {}%", name(from), format_duration(all.delay),
+                            all.drop_percent));
 }
 
 void cluster::partition(const nodes& these, const nodes& those) {
@@ -328,7 +328,7 @@ void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& u
   }
   std::exception_ptr thrown;
   if (users > 0)
-    take_turns(*turns, [&] {
+    run_turns(*turns, [&] {
       const runtime::run_queue::scope here(turns);
       std::vector<runtime::run_queue::item> taken;
       turns->items().take(taken);
@@ -340,7 +340,7 @@ void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& u
   if (thrown) std::rethrow_exception(thrown);
 }
 
-void cluster::take_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
+void cluster::run_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
   const auto bell = std::make_shared<std::atomic<int>>();
   turns.items().open([bell] {
     ++*bell;
@@ -351,7 +351,7 @@ void cluster::take_turns(runtime::run_queue& turns, const std::function<bool()>&
 
 // --- The log -------------------------------------------------------------------------------------------
 
-void cluster::note(std::size_t which, std::string what) {
+void cluster::log_event(std::size_t which, std::string what) {
   journal_->add(name(which), "--- " + std::move(what));
 }
 

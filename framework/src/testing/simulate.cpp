@@ -42,8 +42,8 @@ run_plan shrink(run_plan plan, run_record failed, const simulation::test& what) 
         if (i < first || i >= first + at_once) fewer.faults->insert(number);
         ++i;
       }
-      auto tried = simulation::perform(fewer, what);
-      if (!tried.problem || tried.origin != failed.origin) {
+      auto tried = simulation::run_once(fewer, what);
+      if (!tried.failure || tried.failure_origin != failed.failure_origin) {
         first += at_once;
         continue;
       }
@@ -56,7 +56,7 @@ run_plan shrink(run_plan plan, run_record failed, const simulation::test& what) 
 /// Empty where there is none.
 std::string first_difference(const run_record& one, const run_record& other) {
   const auto whole = [](const run_record& of) {
-    return of.trace + of.log + of.problem.value_or("it passes");
+    return of.trace + of.log + of.failure.value_or("it passes");
   };
   std::istringstream these(whole(one)), those(whole(other));
   while (these || those) {
@@ -70,9 +70,9 @@ std::string first_difference(const run_record& one, const run_record& other) {
 
 run_record perform_twice(run_plan plan, const simulation::test& what) {
   plan.is_traced = true;
-  auto first = simulation::perform(plan, what);
-  if (const auto differs = first_difference(first, simulation::perform(plan, what)); !differs.empty())
-    first.problem =
+  auto first = simulation::run_once(plan, what);
+  if (const auto differs = first_difference(first, simulation::run_once(plan, what)); !differs.empty())
+    first.failure =
         "the test does not repeat itself. Look for a clock of std::chrono, a random device, a static "
         "variable, or an order by addresses, just before this:" +
         differs;
@@ -88,12 +88,12 @@ std::string_view last_lines(std::string_view text, int count) {
 
 }  // namespace
 
-verdict replay(std::string_view plan, const simulation::test& what) {
-  auto run = simulation::perform(read_plan(plan), what);
-  return {1, run.took, std::string(plan), std::move(run)};
+simulation_result replay(std::string_view plan, const simulation::test& what) {
+  auto run = simulation::run_once(read_plan(plan), what);
+  return {1, run.elapsed, std::string(plan), std::move(run)};
 }
 
-verdict simulate(std::uint64_t seeds, const simulation::test& what) {
+simulation_result simulate(std::uint64_t seeds, const simulation::test& what) {
   if (const auto* const plan = std::getenv("TROUPE_REPLAY")) {
     auto again = replay(plan, what);
     if (const auto* const file = std::getenv("TROUPE_TRACE");
@@ -104,34 +104,35 @@ verdict simulate(std::uint64_t seeds, const simulation::test& what) {
   if (const auto* const said = std::getenv("TROUPE_SEEDS"))
     seeds = number_in(said, "TROUPE_SEEDS says how many");
   if (seeds == 0) throw std::invalid_argument("without a seed nothing is tried: 1 at least");
-  verdict all;
-  while (all && all.seeds < seeds) {
-    run_plan plan{++all.seeds};
-    all.run = plan.seed == 1 ? perform_twice(plan, what) : simulation::perform(plan, what);
-    all.simulated += all.run.took;
-    if (all.run.has_met_thread) {
-      all.run.problem =
+  simulation_result all;
+  while (all && all.seeds_run < seeds) {
+    run_plan plan{++all.seeds_run};
+    all.run = plan.seed == 1 ? perform_twice(plan, what) : simulation::run_once(plan, what);
+    all.simulated_time += all.run.elapsed;
+    if (all.run.used_real_thread) {
+      all.run.failure =
           "another thread has woken a node, which no seed repeats: use troupe::on_thread instead of "
           "std::thread, and a store in memory";
     } else if (!all) {
       plan = shrink(plan, all.run, what);
-      if (auto least = perform_twice(plan, what); least.problem)
+      if (auto least = perform_twice(plan, what); least.failure)
         all.run = std::move(least);
       else
-        *all.run.problem +=
+        *all.run.failure +=
             "\n  It passed when it was run again: something outlives a run, or is not simulated.";
     }
-    all.plan = plan.text();
+    all.plan = plan.to_string();
   }
   return all;
 }
 
-std::ostream& operator<<(std::ostream& to, const verdict& of) {
+std::ostream& operator<<(std::ostream& to, const simulation_result& of) {
   if (of)
-    return to << fmt::format("{} seeds passed, {:.0f} simulated seconds", of.seeds, to_seconds(of.simulated));
+    return to << fmt::format("{} seeds passed, {:.0f} simulated seconds", of.seeds_run,
+                             to_seconds(of.simulated_time));
   to << fmt::format("seed {} fails at step {}, after {:.6f} s: {}\n", read_plan(of.plan).seed, of.run.steps,
-                    to_seconds(of.run.took), *of.run.problem);
-  if (!of.run.origin.empty()) to << "Found by " << of.run.origin << "\n";
+                    to_seconds(of.run.elapsed), *of.run.failure);
+  if (!of.run.failure_origin.empty()) to << "Found by " << of.run.failure_origin << "\n";
   to << (of.run.faults.empty() ? "It takes no random fault.\n" : "The faults that it takes:\n");
   for (const auto& [number, line] : of.run.faults) to << line;
   return to << "The end of the log:\n"

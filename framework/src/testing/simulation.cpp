@@ -17,19 +17,19 @@ namespace {
 
 constexpr auto denial = "it does not hold that ";
 
-duration up_to(duration most, random_source& dice) { return from_seconds(to_seconds(most) * dice.unit()); }
+duration up_to(duration most, random_source& dice) { return from_seconds(to_seconds(most) * dice.uniform()); }
 std::size_t one_below(std::size_t count, random_source& dice) {
   return dice.below(static_cast<std::uint32_t>(count));
 }
 
 }  // namespace
 
-std::string run_plan::text() const {
+std::string run_plan::to_string() const {
   return faults ? fmt::format("{}:{}", seed, fmt::join(*faults, ",")) : std::to_string(seed);
 }
 
-run_record simulation::perform(const run_plan& plan, const test& what) {
-  const crash_handler at_a_crash("A simulation has crashed. Again: TROUPE_REPLAY=" + plan.text() + "\n");
+run_record simulation::run_once(const run_plan& plan, const test& what) {
+  const crash_handler at_a_crash("A simulation has crashed. Again: TROUPE_REPLAY=" + plan.to_string() + "\n");
   simulated_kernel kernel(plan.seed);
   simulation it(kernel, plan);
   try {
@@ -38,7 +38,7 @@ run_record simulation::perform(const run_plan& plan, const test& what) {
   } catch (...) {
     it.conclude("the test " + threw(), "an exception");
   }
-  it.concluded_->has_met_thread = kernel.has_met_thread();
+  it.concluded_->used_real_thread = kernel.has_met_thread();
   return *it.concluded_;
 }
 
@@ -61,7 +61,7 @@ simulation::~simulation() {
 
 std::unique_ptr<node> simulation::make_node(const node_options& wanted) {
   const auto& http = wanted.gateway;
-  if (!(http.listen + http.rpc + http.metrics + http.traces).empty())
+  if (!(http.listen + http.rpc_listen + http.metrics_listen + http.otlp_endpoint).empty())
     throw std::logic_error("a gateway has a thread and real sockets: test it in a testing::cluster");
   auto& born = kernel_.add_process(wanted.name);
   if (const auto* const before = std::exchange(processes_[wanted.name], &born)) born.skew = before->skew;
@@ -70,28 +70,28 @@ std::unique_ptr<node> simulation::make_node(const node_options& wanted) {
   return cluster::make_node(wanted);
 }
 
-void simulation::halt(std::size_t which, halted how) {
+void simulation::halt(std::size_t which, halt_mode how) {
   auto& it = process_of(which);
-  it.is_killed = how == halted::for_good;
+  it.is_killed = how == halt_mode::killed;
   if (it.is_killed) it.slower = 0s;
-  if (how == halted::for_now)
+  if (how == halt_mode::paused)
     it.is_frozen = true;
   else
     kernel_.world().thaw(it);
 }
 
-void simulation::slow(std::size_t which, duration by) {
+void simulation::slow_down(std::size_t which, duration by) {
   process_of(which).slower = std::max<duration>(by, 0s);
-  note(which, "takes " + format_duration(by) + " more for each turn");
+  log_event(which, "takes " + format_duration(by) + " more for each turn");
 }
 
-void simulation::skew(std::size_t which, duration by) {
+void simulation::skew_clock(std::size_t which, duration by) {
   process_of(which).skew = by;
-  note(which, fmt::format("has a clock that is {:+.3f} s off", to_seconds(by)));
+  log_event(which, fmt::format("has a clock that is {:+.3f} s off", to_seconds(by)));
 }
 
 // As events, so that users go on while a node is drained.
-void simulation::take_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
+void simulation::run_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
   const auto is_over = std::make_shared<bool>();
   KJ_DEFER(*is_over = true);
   std::uint64_t taken = 0;
@@ -131,10 +131,10 @@ void simulation::conclude(std::optional<std::string> problem, std::string origin
   auto& in = kernel_.world();
   in.trace = nullptr;
   if (problem || plan_.is_traced) record_.log = log();
-  record_.problem = std::move(problem);
-  record_.origin = std::move(origin);
+  record_.failure = std::move(problem);
+  record_.failure_origin = std::move(origin);
   record_.steps = in.steps();
-  record_.took = in.now() - sim_scheduler::beginning;
+  record_.elapsed = in.now() - sim_scheduler::beginning;
   concluded_ = std::exchange(record_, {});
 }
 
@@ -145,15 +145,15 @@ struct simulation::drawn_fault {
   std::function<void()> begin, end;
 };
 
-void simulation::disturb(disturbance how) {
-  if (how.kinds.empty() || size() == 0 || how.every < 1ms)
-    throw std::logic_error("a disturbance needs nodes, kinds of faults, and 1 ms at least between two");
+void simulation::start_faults(fault_options how) {
+  if (how.kinds.empty() || size() == 0 || how.mean_interval < 1ms)
+    throw std::logic_error("fault_options needs nodes, kinds of faults, and 1 ms at least between two");
   for (const auto each : how.nodes) (void)name(each);
-  disturbance_ = std::make_shared<const disturbance>(std::move(how));
+  disturbance_ = std::make_shared<const fault_options>(std::move(how));
   plan_fault(disturbance_);
 }
 
-void simulation::calm() {
+void simulation::stop_faults() {
   disturbance_ = nullptr;
   kernel_.before_blocking([this] { return victims_.empty() || concluded_; });
   check(eventually([this] { return has_converged(); }, 5min), "the nodes converge after the last fault");
@@ -170,10 +170,10 @@ void simulation::after(duration wait, std::function<void()> what) {
 }
 
 // Each has dice of its own: it is the same one whichever of the others take place.
-void simulation::plan_fault(const std::shared_ptr<const disturbance>& of) {
+void simulation::plan_fault(const std::shared_ptr<const fault_options>& of) {
   const auto number = ++faults_drawn_;
   random_source dice(mix(plan_.seed) + number);
-  const auto wait = up_to(2 * of->every, dice);
+  const auto wait = up_to(2 * of->mean_interval, dice);
   after(wait, [this, of, number, dice]() mutable {
     if (of != disturbance_) return;
     plan_fault(of);
@@ -181,7 +181,7 @@ void simulation::plan_fault(const std::shared_ptr<const disturbance>& of) {
         of->nodes.empty() ? one_below(size(), dice) : of->nodes[one_below(of->nodes.size(), dice)];
     if (plan_.faults && !plan_.faults->contains(number)) return;
     if (!is_up(victim) || !victims_.insert(victim).second) return;
-    const auto lasts = from_seconds(to_seconds(of->lasts_max) * std::exp2(-5 * dice.unit()));
+    const auto lasts = from_seconds(to_seconds(of->max_duration) * std::exp2(-5 * dice.uniform()));
     const auto drawn = draw(of->kinds[one_below(of->kinds.size(), dice)], victim, dice);
     record_.faults[number] = timed_line(now() - sim_scheduler::beginning, name(victim),
                                         drawn.what + ", for " + format_duration(lasts));
@@ -212,12 +212,12 @@ simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_
                 if (is_running(victim)) thaw(victim);
               }};
     case fault::slow:
-      return {"is slow", [=, this, by = up_to(20ms, dice)] { slow(victim, by); },
-              [=, this] { slow(victim, 0s); }};
-    case fault::skew:
-      return {"has a wrong clock", [=, this, by = up_to(2min, dice) - 1min] { skew(victim, by); },
-              [=, this] { skew(victim, 0s); }};
-    case fault::bad_ways:
+      return {"is slow", [=, this, by = up_to(20ms, dice)] { slow_down(victim, by); },
+              [=, this] { slow_down(victim, 0s); }};
+    case fault::clock_skew:
+      return {"has a wrong clock", [=, this, by = up_to(2min, dice) - 1min] { skew_clock(victim, by); },
+              [=, this] { skew_clock(victim, 0s); }};
+    case fault::lossy_network:
       for (const auto each : others) ways.emplace_back(each, victim);
       return on_ways(victim, "hears badly", ways, {up_to(300ms, dice), dice.below(31)});
     case fault::cut:
@@ -236,9 +236,9 @@ simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_
 
 simulation::drawn_fault simulation::on_ways(std::size_t victim, std::string what,
                                             const std::vector<std::pair<std::size_t, std::size_t>>& ways,
-                                            link_fault how) {
-  const auto set = [this, victim, ways](const link_fault& to_be) {
-    for (const auto& [from, to] : ways) overlay(from, to, 1 + victim, to_be);
+                                            network_fault how) {
+  const auto set = [this, victim, ways](const network_fault& to_be) {
+    for (const auto& [from, to] : ways) set_fault_layer(from, to, 1 + victim, to_be);
   };
   return {std::move(what), [set, how] { set(how); }, [set] { set({}); }};
 }

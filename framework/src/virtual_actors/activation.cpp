@@ -55,7 +55,7 @@ task<> activation::activate() {
   object_ = in_.actors.make(key_, *this);
   object_->home_ = this;
   ++counted_.activations;
-  co_await object_->activated();
+  co_await object_->on_activate();
   is_active_ = true;
 }
 
@@ -70,7 +70,7 @@ task<> activation::save(const std::function<void(capnp::AnyPointer::Builder)>& c
   root.setSchemaId(in_.actors.state->getProto().getId());
   if (cold_) write(root, cold_->reminders);
   auto next = actor_record::of(draft);
-  if (!next) throw application_error(next.error().code, name() + ": " + next.error().text);
+  if (!next) throw application_error(next.error().code, name() + ": " + next.error().message);
   if (cold_) cold_->reminders_changed = false;
   return commit(std::move(*next), version_);
 }
@@ -83,10 +83,10 @@ task<> activation::commit(actor_record next, std::uint64_t based_on) {
       in_.service, key_.text, version_ + 1, shard_, first_due(next.get()), std::string(next.bytes())};
   const auto outcome = co_await in_.save(wanted);
   is_saving_ = false;
-  if (!outcome || *outcome == storage::saved::stale) {
-    ++(outcome ? counted_.stale_saves : counted_.failed_saves);
-    if (!outcome) in_.complain(outcome.error().text);
-    end(outcome ? "another owner has saved it meanwhile" : outcome.error().text);
+  if (!outcome || *outcome == storage::save_result::conflict) {
+    ++(outcome ? counted_.save_conflicts : counted_.failed_saves);
+    if (!outcome) in_.complain(outcome.error().message);
+    end(outcome ? "another owner has saved it meanwhile" : outcome.error().message);
     throw application_error(code::unavailable, *ending_);
   }
   ++counted_.saves;
@@ -152,7 +152,7 @@ task<> activation::fire() {
   if (!of_timer) co_return;
   const auto due = *cold_->timers.first();
   cold_->timers.pass(due, now);
-  if (due.second.fires(now)) co_await object_->timer_fired(due.first);
+  if (due.second.fires(now)) co_await object_->on_timer(due.first);
 }
 
 task<> activation::fire_reminder(std::uint64_t wall) {
@@ -160,7 +160,7 @@ task<> activation::fire_reminder(std::uint64_t wall) {
   try {
     if (due.second.fires(wall)) {
       ++counted_.reminders;
-      co_await object_->reminded(due.first);
+      co_await object_->on_reminder(due.first);
     }
   } catch (...) {
     const auto pause = std::clamp((wall - due.second.due) / 2, to_micros(1s), to_micros(1min));

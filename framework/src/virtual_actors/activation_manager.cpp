@@ -125,8 +125,8 @@ task<bool> activation_manager::wait_for(const activation_ptr& actor, const turn&
   if (const auto busy = now - actor->notes.turn_began; busy >= hangs_after)
     in_.complain("calls wait for '" + actor->key().text + "', whose turn began " + format_duration(busy) +
                  " ago");
-  if (what.is_wanted && line.size() >= in_.options.waiting_max)
-    throw overloaded(" (hosting.actors.waiting_max)");
+  if (what.is_wanted && line.size() >= in_.options.max_queued_calls)
+    throw overloaded(" (hosting.actors.max_queued_calls)");
   co_await line.wait();
   if (actor->ending()) co_return false;
   // Else all of a long line would be executed just too late.
@@ -141,8 +141,8 @@ task<std::optional<redirection>> activation_manager::activate(activation& actor)
   if (in_.actors.state) {
     const auto loaded = co_await actor.load();
     if (!loaded && loaded.error().code != code::unavailable)
-      throw application_error(loaded.error().code, actor.name() + ": " + loaded.error().text);
-    if (!loaded) actor.end(loaded.error().text);
+      throw application_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
+    if (!loaded) actor.end(loaded.error().message);
   }
   if (actor.ending()) co_return redirection{{}, actor.name() + " cannot be activated: " + *actor.ending()};
   co_await actor.activate();
@@ -213,10 +213,10 @@ task<> activation_manager::deactivate(activation_ptr actor) {
   actor->notes.turn_began = in_.now();
   table_.unlist(*actor);
   try {
-    co_await actor->object()->deactivated();
+    co_await actor->object()->on_deactivate();
     if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
   } catch (...) {
-    in_.complain("deactivated() of '" + actor->key().text + "' " + threw());
+    in_.complain("on_deactivate() of '" + actor->key().text + "' " + threw());
   }
   actor->end("it has left");
   release(actor);

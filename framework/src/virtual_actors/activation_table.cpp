@@ -58,7 +58,8 @@ void activation_table::note_call(activation& of, time_point now) {
   ++of.notes.calls;
   of.notes.used = now;
   // To move it is to wait for its neighbours' memory: among many that is done once in a while.
-  if (counted_.live < exact_order_below || now - of.notes.moved >= in_.options.idle / 8) move_back(of);
+  if (counted_.live < exact_order_below || now - of.notes.moved >= in_.options.idle_timeout / 8)
+    move_back(of);
 }
 
 void activation_table::move_back(activation& of) {
@@ -90,11 +91,12 @@ void activation_table::remove(const activation_ptr& which) {
 }
 
 activation_ptr activation_table::next_to_leave(time_point now) {
-  const bool is_full = counted_.live > in_.options.live_max || counted_.bytes > in_.options.bytes_max;
+  const bool is_full =
+      counted_.live > in_.options.max_activations || counted_.bytes > in_.options.max_memory_bytes;
   int chances = 64;  // for those that were called since they got their places
   for (auto place = by_use_.begin(); place != by_use_.end();) {
     auto& each = **place++;
-    if (!is_full && now - each.notes.used < in_.options.idle) break;
+    if (!is_full && now - each.notes.used < in_.options.idle_timeout) break;
     if (is_full && each.notes.used > each.notes.moved && chances-- > 0)
       move_back(each);
     else if (!each.notes.is_busy)

@@ -63,7 +63,7 @@ class activation_table {
   const runtime_context& in_;
   totals& counted_;
   std::vector<by_key> shards_;
-  std::list<activation*> by_use_;  // the idlest first, to within an eighth of `idle`
+  std::list<activation*> by_use_;  // the idlest first, to within an eighth of `idle_timeout`
   std::set<std::pair<time_point, activation*>, earlier> alarms_;
 };
 

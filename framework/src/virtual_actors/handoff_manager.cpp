@@ -49,7 +49,7 @@ void handoff_manager::hand_off(sharding::shard shard, time_point now) {
     leases.advance(shard);
     waiting_since_[shard] = now;
     for (auto& actor : table_.all_of(shard)) {
-      ++counters_.handed_over;
+      ++counters_.handoffs;
       deactivate_(std::move(actor));
     }
   }

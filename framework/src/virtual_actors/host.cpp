@@ -50,10 +50,10 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
                   .is_wanted = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
                   .usual = &usual_[static_cast<std::size_t>(&method - interface_.methods.data())],
                   .awaited_since = request.chain().empty() ? never : request.chain_began()};
-  if (call.key.text.size() > actor_key::bytes_max)
+  if (call.key.text.size() > actor_key::max_bytes)
     co_return ctx.fail(code::invalid_argument, "the key has " + std::to_string(call.key.text.size()) +
                                                    " bytes, and may have " +
-                                                   std::to_string(actor_key::bytes_max));
+                                                   std::to_string(actor_key::max_bytes));
   KJ_DEFER(internal::context_access::set_activation(
       ctx, nullptr));  // interceptors have it when the actor may be gone
   const auto outcome = co_await manager_.take(call, request.began());

@@ -40,7 +40,7 @@ result<void> read_flat(std::string_view bytes, Take take) {
     KJ_REQUIRE(message.getRoot<Root>().totalSize().wordCount < aligned.size(), "its parts overlap");
     take(message.getRoot<Root>());
   });
-  return whole ? whole : error{code::data_loss, whole.error().text};
+  return whole ? whole : error{code::data_loss, whole.error().message};
 }
 
 /// Rounded up: a lease must not be waited for too briefly.
@@ -76,7 +76,7 @@ result<actor_record> actor_record::of(capnp::MessageBuilder& built) {
     capnp::SegmentArrayMessageReader message(built.getSegmentsForOutput(), record_limits);
     made = actor_record(message.getRoot<stored::Actor>());
   });
-  if (!whole) return error{code::resource_exhausted, whole.error().text};
+  if (!whole) return error{code::resource_exhausted, whole.error().message};
   return made;
 }
 
@@ -88,8 +88,8 @@ stored::Actor::Reader actor_record::get() const {
 timer_set actor_record::reminders() const {
   timer_set all;
   for (const auto each : get().getReminders())
-    all.by_name[wire::text_of(each.getName())] = {each.getDue(), each.getEvery(),
-                                                  static_cast<missed>(each.getMissed())};
+    all.by_name[wire::text_of(each.getName())] = {each.getDue(), each.getPeriod(),
+                                                  static_cast<missed_policy>(each.getMissedPolicy())};
   return all;
 }
 
@@ -108,8 +108,8 @@ void write(stored::Actor::Builder to, const timer_set& reminders) {
     auto one = list[place++];
     wire::fill(one.initName(wire::size_of(name)), name);
     one.setDue(when.due);
-    one.setEvery(when.every);
-    one.setMissed(static_cast<std::uint8_t>(when.missed));
+    one.setPeriod(when.every);
+    one.setMissedPolicy(static_cast<std::uint8_t>(when.missed));
   }
 }
 
@@ -132,7 +132,7 @@ std::string bytes_of(const sharding::directory& what) {
     auto to = replicas[i];
     to.setNode(from.self.node.value);
     to.setEpoch(from.self.epoch.value);
-    to.setLife(from.life);
+    to.setGeneration(from.life);
     wire::fill(to.initName(wire::size_of(from.name)), from.name);
     to.setWeight(from.weight);
     to.setLease(whole_micros(from.lease));
@@ -141,10 +141,10 @@ std::string bytes_of(const sharding::directory& what) {
   for (capnp::uint i = 0; i < shards.size(); ++i) {
     const auto& from = what.shards[i];
     auto to = shards[i];
-    to.setHolder(from.holder.value);
-    to.setFormer(from.former.value);
+    to.setOwner(from.holder.value);
+    to.setPreviousOwner(from.former.value);
     to.setTerm(from.term);
-    to.setUnexpired(whole_micros(from.unexpired));
+    to.setLeaseRemaining(whole_micros(from.unexpired));
   }
   const auto words = flat_copy(root.asReader());
   return {words.asChars().begin(), words.asChars().size()};
@@ -159,13 +159,15 @@ result<sharding::directory> read_directory(std::string_view bytes, std::uint32_t
     made.cluster = wire::text_of(root.getCluster());
     for (const auto each : root.getReplicas())
       made.replicas.push_back({{{each.getNode()}, {each.getEpoch()}},
-                               each.getLife(),
+                               each.getGeneration(),
                                wire::text_of(each.getName()),
                                each.getWeight(),
                                microseconds(each.getLease())});
     for (const auto each : root.getShards())
-      made.shards.push_back(
-          {{each.getHolder()}, {each.getFormer()}, each.getTerm(), microseconds(each.getUnexpired())});
+      made.shards.push_back({{each.getOwner()},
+                             {each.getPreviousOwner()},
+                             each.getTerm(),
+                             microseconds(each.getLeaseRemaining())});
   });
   if (!whole) return whole.error();
   const auto is_sound = [&](const auto& each) { return !each.holder || made.find(each.holder) != nullptr; };

@@ -20,7 +20,7 @@ struct runtime_context {
   std::string service;
   node_id self;
   actor_class actors;
-  sharding::options options;  // with a `bytes_max`
+  sharding::options options;  // with a `max_memory_bytes`
   std::shared_ptr<storage::store> store;
   std::uint32_t shards = sharding::shard_count;
   std::string cluster;
@@ -39,7 +39,8 @@ struct runtime_context {
     return ask<result<storage::row>>([&](auto take) { store->load(std::move(known), std::move(take)); });
   }
   auto save(storage::row& next) const {
-    return ask<result<storage::saved>>([&](auto take) { store->save(std::move(next), std::move(take)); });
+    return ask<result<storage::save_result>>(
+        [&](auto take) { store->save(std::move(next), std::move(take)); });
   }
 };
 
@@ -49,9 +50,9 @@ struct totals {
   std::uint64_t live = 0, bytes = 0, shards = 0;
   std::string trouble;  // as shard_coordinator::trouble
   // Since its start:
-  std::uint64_t activations = 0, saves = 0, stale_saves = 0, failed_saves = 0, reminders = 0;
-  std::uint64_t handed_over = 0;  // actors
-  std::uint64_t redirected = 0;   // calls
+  std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
+  std::uint64_t handoffs = 0;    // actors
+  std::uint64_t redirected = 0;  // calls
 };
 
 }  // namespace troupe::virtual_actors

@@ -50,7 +50,7 @@ void shard_coordinator::refresh_directory() {
 task<> shard_coordinator::refresh_while_needed() {
   while (std::exchange(needs_refresh_, false)) {
     const auto done = co_await read();
-    problem_ = done ? unwritten_ : done.error().text;
+    problem_ = done ? unwritten_ : done.error().message;
     if (!done) in_.complain(problem_);
     // Reads renew the lease, and go on while a write hangs.
     if (done && writing_.done()) (writing_ = write()).start();
@@ -74,7 +74,7 @@ task<result<void>> shard_coordinator::read() {
                       ? read_directory(found->bytes, in_.shards)
                       : sharding::directory{.shards = std::vector<sharding::holding>(in_.shards)};
     if (!stored)
-      co_return error{code::data_loss, "the directory: " + stored.error().text + "; delete the row of " +
+      co_return error{code::data_loss, "the directory: " + stored.error().message + "; delete the row of " +
                                            found->service + ", which is made anew"};
     if (!stored->replicas.empty() && stored->cluster != in_.cluster)
       co_return error{code::failed_precondition, "its store is in use by the cluster " + stored->cluster +
@@ -98,9 +98,9 @@ task<> shard_coordinator::write() {
     const auto based_on = next.version++;
     next.bytes = bytes_of(*wanted);
     const auto outcome = co_await in_.save(next);
-    problem_ = unwritten_ = outcome ? "" : outcome.error().text;
+    problem_ = unwritten_ = outcome ? "" : outcome.error().message;
     if (!outcome) co_return in_.complain(problem_);
-    if (*outcome == storage::saved::stale || version_ != based_on) co_return refresh_directory();
+    if (*outcome == storage::save_result::conflict || version_ != based_on) co_return refresh_directory();
     ++version_;
   }
   changed_(leases_.learn(std::move(*wanted), asked, in_.now()));

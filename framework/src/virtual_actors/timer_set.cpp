@@ -6,13 +6,13 @@ namespace troupe::virtual_actors {
 
 bool appointment::fires(std::uint64_t now) const {
   const auto late = every > 0 ? (now - due) % every : now - due;
-  return missed != missed::skip || late <= to_micros(5s);
+  return missed != missed_policy::skip || late <= to_micros(5s);
 }
 
 bool timer_set::set(std::string_view name, std::optional<schedule> when, std::uint64_t now) {
   if (!when) return by_name.erase(std::string(name)) > 0;
-  const auto every = when->every > 0s ? to_micros(std::max<duration>(when->every, 1ms)) : 0;
-  by_name[std::string(name)] = {now + to_micros(when->after), every, when->missed};
+  const auto every = when->period > 0s ? to_micros(std::max<duration>(when->period, 1ms)) : 0;
+  by_name[std::string(name)] = {now + to_micros(when->delay), every, when->missed};
   return true;
 }
 
@@ -30,7 +30,7 @@ bool timer_set::pass(const entry& fired, std::uint64_t now) {
   if (next.every == 0)
     by_name.erase(found);
   else
-    next.due += next.every * (next.missed == missed::each ? 1 : (now - next.due) / next.every + 1);
+    next.due += next.every * (next.missed == missed_policy::catch_up ? 1 : (now - next.due) / next.every + 1);
   return true;
 }
 

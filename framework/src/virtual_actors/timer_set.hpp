@@ -14,7 +14,7 @@ namespace troupe::virtual_actors {
 struct appointment {
   std::uint64_t due = 0;
   std::uint64_t every = 0;
-  troupe::missed missed = missed::once;
+  troupe::missed_policy missed = missed_policy::coalesce;
   std::uint64_t not_before = 0;  // after it has failed
 
   std::uint64_t next_try() const { return std::max(due, not_before); }

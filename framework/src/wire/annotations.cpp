@@ -52,7 +52,7 @@ void read_over(annotation_list all, rpc::method_traits& into, std::vector<std::s
     const auto value = value_of(*said);
     const auto read = value ? trait.read(*value, into)
                             : error{code::invalid_argument, "no annotation of a method says such a value"};
-    if (!read) problems.push_back(named(trait.name) + ": " + read.error().text);
+    if (!read) problems.push_back(named(trait.name) + ": " + read.error().message);
   }
 }
 
@@ -92,7 +92,7 @@ declaration_of_traits read_traits(annotation_list of_interface, annotation_list 
   read_over(of_interface, made.traits, made.problems_of_interface);
   read_over(of_method, made.traits, made.problems_of_method);
   if (const auto sound = rpc::validate(made.traits); !sound)
-    made.problems_of_method.push_back(sound.error().text);
+    made.problems_of_method.push_back(sound.error().message);
   return made;
 }
 

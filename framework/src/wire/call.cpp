@@ -30,16 +30,16 @@ request_head read(idl::Request::Reader from) {
                       .call = {from.getCallId()},
                       .number = from.getAttempt(),
                       .criticality = rpc::criticality_from_wire(from.getCriticality()),
-                      .bounce_at = from.getBounceAt(),
+                      .bounce_at = from.getRedirectThreshold(),
                       .remaining = std::chrono::microseconds(
                           std::min<std::uint64_t>(from.getRemainingMicros(), remaining_micros_max)),
                       .stream_credit = credit_of(from.getStreamCredit()),
                       .sent = from.getSentMicros(),
-                      .age = std::chrono::microseconds(from.getAgeMicros()),
-                      .comes_back = from.getComesBack()},
+                      .age = std::chrono::microseconds(from.getChainAgeMicros()),
+                      .comes_back = from.getAdmitCycle()},
           .chain = view_of(from.getChain()),
-          .origin = from.getOrigin(),
-          .level = {from.getLevel()},
+          .origin = from.getOriginHash(),
+          .level = {from.getSheddingPriority()},
           .on_behalf_of = from.hasOnBehalfOf() ? view_of(from.getOnBehalfOf()) : std::string_view(),
           .trace = read(from.getTrace()),
           .params = from.getParams()};
@@ -48,12 +48,12 @@ request_head read(idl::Request::Reader from) {
 failure read(idl::Failure::Reader from) {
   const auto said = code_from_wire(from.getCode());
   return {.code = said == code::ok ? code::unknown : said,
-          .how = from.getAbandoned()  ? ending::abandoned
-                 : from.getExecuted() ? ending::executed
-                 : from.getBounced()  ? ending::bounced
-                                      : ending::refused,
-          .advice = from.getNoRetry() ? rpc::advice::do_not_retry : rpc::advice::may_retry,
-          .text = view_of(from.getText()),
+          .how = from.getAbandoned()    ? ending::abandoned
+                 : from.getExecuted()   ? ending::executed
+                 : from.getRedirected() ? ending::bounced
+                                        : ending::refused,
+          .advice = from.getNoRetry() ? rpc::retry_advice::do_not_retry : rpc::retry_advice::may_retry,
+          .text = view_of(from.getMessage()),
           .owner = {from.getOwner()}};
 }
 
@@ -83,12 +83,12 @@ void request_envelope::set_metadata(std::span<const std::pair<std::string, std::
 }
 
 void request_envelope::set_first_caller(std::string_view who) {
-  fill(request_.initFirstCaller(size_of(who)), who);
+  fill(request_.initOriginIdentity(size_of(who)), who);
 }
 
 std::uint64_t request_envelope::origin_hash() const {
   const auto request = request_.asReader();
-  if (!is_forwarded()) return request.getOrigin();
+  if (!is_forwarded()) return request.getOriginHash();
   const auto principal = request.getOnBehalfOf();
   return hash_of(principal.begin(), principal.size());
 }
@@ -99,7 +99,7 @@ void request_envelope::set_on_behalf_of(std::string_view principal) {
 
 std::string_view request_envelope::set_chain(std::string_view above, std::string_view last,
                                              std::uint16_t origin) {
-  request_.setOrigin(origin);
+  request_.setOriginHash(origin);
   const auto blank = above.empty() ? 0u : 1u;
   auto text = request_.initChain(size_of(above) + blank + size_of(last));
   auto* end = std::copy(above.begin(), above.end(), text.begin());
@@ -113,12 +113,12 @@ void request_envelope::stamp(const attempt_head& what, const rpc::trace_context&
   request_.setCallId(what.call.value);
   request_.setAttempt(what.number);
   request_.setCriticality(static_cast<std::uint8_t>(what.criticality));
-  request_.setBounceAt(what.bounce_at);
+  request_.setRedirectThreshold(what.bounce_at);
   request_.setRemainingMicros(std::max<std::uint64_t>(to_micros(what.remaining), 1));
   request_.setStreamCredit(what.stream_credit);
   request_.setSentMicros(what.sent);
-  request_.setAgeMicros(static_cast<std::uint32_t>(std::min(to_micros(what.age), age_micros_max)));
-  request_.setComesBack(what.comes_back);
+  request_.setChainAgeMicros(static_cast<std::uint32_t>(std::min(to_micros(what.age), age_micros_max)));
+  request_.setAdmitCycle(what.comes_back);
   auto traced = request_.getTrace();
   traced.setHigh(trace.high);
   traced.setLow(trace.low);
@@ -136,7 +136,7 @@ result<request_head> read_request(const message& from) {
 request_head head_of(const message& from) { return read(from.root().getRequest()); }
 
 std::string_view first_caller_of(const message& from) {
-  return view_of(from.root().getRequest().getFirstCaller());
+  return view_of(from.root().getRequest().getOriginIdentity());
 }
 
 std::string_view metadata_of(const message& from, std::string_view key) {
@@ -159,10 +159,10 @@ void reply_envelope::fail(const failure& what) {
   said.setCode(static_cast<std::uint16_t>(what.code));
   said.setExecuted(what.how == ending::executed || what.how == ending::abandoned);
   said.setAbandoned(what.how == ending::abandoned);
-  said.setBounced(what.how == ending::bounced);
-  said.setNoRetry(what.advice == rpc::advice::do_not_retry);
+  said.setRedirected(what.how == ending::bounced);
+  said.setNoRetry(what.advice == rpc::retry_advice::do_not_retry);
   said.setOwner(what.owner.value);
-  fill(said.initText(size_of(what.text)), what.text);
+  fill(said.initMessage(size_of(what.text)), what.text);
 }
 
 void reply_envelope::set_load(const rpc::load_report& what) {
@@ -183,7 +183,7 @@ result<reply> read_reply(const message& from) {
     const auto root = from.root().getReply();
     said->attempt = {root.getAttemptId()};
     said->load = read(root.getLoad());
-    said->opens = root.getOpens();
+    said->opens = root.getOpensStream();
     said->stream_credit = credit_of(root.getStreamCredit());
     if (root.isFailure())
       said->failed = read(root.getFailure());

@@ -110,8 +110,8 @@ result<std::size_t> chunk_reader::begin(const head& what) {
   if (!fits) return error{code::invalid_argument, "a chunk does not fit into its message"};
   current_ = static_cast<std::size_t>(found - messages_.begin());
   if (found != messages_.end()) return size;
-  if (what.message > limits_.words_max)
-    return error{code::resource_exhausted, "a message takes " + too_long(what.message, limits_)};
+  if (what.message > limits_.max_message_words())
+    return error{code::resource_exhausted, "a message takes " + describe_oversize(what.message, limits_)};
   if (messages_.size() == chunked_messages_max)
     return error{code::invalid_argument, "too many long messages at once"};
   // The kernel gives the memory of it page by page, as its bytes come.

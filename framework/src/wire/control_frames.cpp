@@ -53,14 +53,14 @@ result<load_query> read_load_query(const message& from) {
 }
 
 void write(capnp::MessageBuilder& to, const load_answer& what) {
-  auto answer = to.initRoot<idl::Frame>().initLoadAnswer();
+  auto answer = to.initRoot<idl::Frame>().initLoadResponse();
   fill(answer.initService(size_of(what.service)), what.service);
   write(answer.initLoad(), what.load);
 }
 
 result<load_answer> read_load_answer(const message& from) {
   return whole<load_answer>("a load answer that cannot be read", [&] {
-    const auto answer = from.root().getLoadAnswer();
+    const auto answer = from.root().getLoadResponse();
     return load_answer{view_of(answer.getService()), read(answer.getLoad())};
   });
 }

@@ -6,10 +6,10 @@ std::string_view to_string(feature value) {
   switch (value) {
     case feature::load_queries:
       return "load_queries";
-    case feature::bouncing:
-      return "bouncing";
-    case feature::presence:
-      return "presence";
+    case feature::redirects:
+      return "redirects";
+    case feature::sync_pings:
+      return "sync_pings";
     case feature::chunks:
       return "chunks";
     case feature::streams:

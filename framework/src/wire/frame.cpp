@@ -32,15 +32,15 @@ constexpr std::size_t slab_kept_bytes = whole_bytes_max;
 constexpr std::size_t recycled_frame_bytes = 512;
 
 constexpr std::array all_limits = {
-    option_of<&frame_limits::words_max>("words_max", between(128, 1 << 29).in("words of 8 bytes"),
-                                        "The longest message."),
-    option_of<&frame_limits::nesting_max>("nesting_max", between(8, 1024),
-                                          "The deepest nesting of structs and lists."),
+    option_of<&frame_limits::max_message_size>(
+        "max_message_size", between(1 << 10, 4.0 * (1 << 30)).with_unit("bytes"), "The longest message."),
+    option_of<&frame_limits::max_nesting_depth>("max_nesting_depth", between(8, 1024),
+                                                "The deepest nesting of structs and lists."),
 };
-static_assert(covers<frame_limits>(all_limits));
+static_assert(covers_all_members<frame_limits>(all_limits));
 
 std::size_t least_slab(frame_splitter::sender who) {
-  return who == frame_splitter::sender::stranger ? 2 * least_space : slab_bytes;
+  return who == frame_splitter::sender::handshake_pending ? 2 * least_space : slab_bytes;
 }
 
 std::uint32_t load_u32(const std::byte* from) {
@@ -81,17 +81,17 @@ bool begins_as_http(const std::byte* first) {
 
 }  // namespace
 
-option_list<frame_limits> frame_limits::list() { return {"links.frames", all_limits}; }
+option_list<frame_limits> frame_limits::list() { return {"connections.frames", all_limits}; }
 
 frame_splitter::frame_splitter(const frame_limits& limits, sender who) : limits_(limits), who_(who) {}
 frame_splitter::~frame_splitter() = default;
 
-void frame_splitter::introduced(feature_set agreed) {
-  who_ = sender::known;
+void frame_splitter::complete_handshake(feature_set agreed) {
+  who_ = sender::established;
   if (agreed.has(feature::chunks)) chunks_ = std::make_unique<chunk_reader>(limits_);
 }
 
-std::span<std::byte> frame_splitter::space() {
+std::span<std::byte> frame_splitter::read_buffer() {
   into_chunk_ = chunk_left_ > 0;
   if (into_chunk_) {
     // Behind it there mostly is another one, whose head is worth no read of its own.
@@ -126,7 +126,7 @@ void frame_splitter::make_room(std::size_t wanted) {
   fill_ = pending;
 }
 
-result<void> frame_splitter::filled(std::size_t size, std::vector<frame>& out) {
+result<void> frame_splitter::commit(std::size_t size, std::vector<frame>& out) {
   if (into_chunk_)
     took_chunk_and_head(size, out);
   else
@@ -147,16 +147,16 @@ result<void> frame_splitter::filled(std::size_t size, std::vector<frame>& out) {
 
 result<bool> frame_splitter::take_frame(const header& what, std::vector<frame>& out) {
   if (what.magic != frame_magic) {
-    const bool is_http = who_ == sender::stranger && begins_as_http(bytes() + start_);
+    const bool is_http = who_ == sender::handshake_pending && begins_as_http(bytes() + start_);
     if (is_http) last_words_ = http_refusal;
     return error{code::invalid_argument, std::string("the peer does not speak Troupe's protocol") +
                                              (is_http ? ", but HTTP" : " (bad frame header)")};
   }
   if (what.words == 0) return error{code::invalid_argument, "a frame is empty"};
-  if (who_ == sender::stranger && what.words > hello_bytes_max / sizeof(capnp::word))
+  if (who_ == sender::handshake_pending && what.words > hello_bytes_max / sizeof(capnp::word))
     return error{code::invalid_argument, "the peer did not begin with a hello"};
-  if (what.words > limits_.words_max)
-    return error{code::resource_exhausted, "a frame takes " + too_long(what.words, limits_)};
+  if (what.words > limits_.max_message_words())
+    return error{code::resource_exhausted, "a frame takes " + describe_oversize(what.words, limits_)};
   const auto total = header_bytes + std::size_t{what.words} * sizeof(capnp::word);
   if (fill_ - start_ < total) {
     wanted_ = total;
@@ -201,7 +201,7 @@ void frame_splitter::took_of_chunk(std::size_t size, std::vector<frame>& out) {
   if (auto whole = chunks_->took(size)) out.push_back(std::move(*whole));
 }
 
-std::size_t frame_splitter::unfinished() const {
+std::size_t frame_splitter::partial_bytes() const {
   return fill_ - start_ + (chunks_ == nullptr ? 0 : chunks_->bytes());
 }
 
@@ -209,9 +209,9 @@ void frame_splitter::filter_partial_messages(const partial_message_filter& keep)
   if (chunks_ != nullptr) chunks_->filter(keep);
 }
 
-std::string too_long(std::size_t words, const frame_limits& limits) {
+std::string describe_oversize(std::size_t words, const frame_limits& limits) {
   return format_bytes(words * sizeof(capnp::word)) + ", over the limit of " +
-         format_bytes(limits.words_max * sizeof(capnp::word)) + " (links.frames.words_max)";
+         format_bytes(limits.max_message_size) + " (connections.frames.max_message_size)";
 }
 
 std::size_t message_words(capnp::MessageBuilder& message) {

@@ -17,10 +17,10 @@ namespace {
 static_assert(protocol_version == idl::PROTOCOL_VERSION);
 static_assert(static_cast<std::uint16_t>(feature::load_queries) ==
               static_cast<std::uint16_t>(idl::Feature::LOAD_QUERIES));
-static_assert(static_cast<std::uint16_t>(feature::bouncing) ==
-              static_cast<std::uint16_t>(idl::Feature::BOUNCING));
-static_assert(static_cast<std::uint16_t>(feature::presence) ==
-              static_cast<std::uint16_t>(idl::Feature::PRESENCE));
+static_assert(static_cast<std::uint16_t>(feature::redirects) ==
+              static_cast<std::uint16_t>(idl::Feature::REDIRECTS));
+static_assert(static_cast<std::uint16_t>(feature::sync_pings) ==
+              static_cast<std::uint16_t>(idl::Feature::SYNC_PINGS));
 static_assert(static_cast<std::uint16_t>(feature::chunks) ==
               static_cast<std::uint16_t>(idl::Feature::CHUNKS));
 static_assert(static_cast<std::uint16_t>(feature::streams) ==
@@ -44,7 +44,7 @@ void write_features(Struct to, feature_set what) {
 
 template <class Struct>
 feature_set read_features(Struct from) {
-  if (!from.hasFeatures()) return feature_set::unsaid();
+  if (!from.hasFeatures()) return feature_set::baseline();
   feature_set known;
   for (const auto each : from.getFeatures()) {
     const auto number = static_cast<std::uint16_t>(each);
@@ -90,9 +90,9 @@ result<welcome> read(idl::Welcome::Reader from) {
   return what;
 }
 
-error read(idl::Refusal::Reader from) {
+error read(idl::Rejection::Reader from) {
   const auto how = code_from_wire(from.getCode());
-  return {how == code::ok ? code::unknown : how, std::string(reason_in(from.getText()))};
+  return {how == code::ok ? code::unknown : how, std::string(reason_in(from.getMessage()))};
 }
 
 /// Nothing where both are the same.
@@ -152,15 +152,15 @@ void write(capnp::MessageBuilder& to, const welcome& what) {
 }
 
 void write(capnp::MessageBuilder& to, const refusal& what) {
-  auto said = to.initRoot<idl::Frame>().initRefusal();
+  auto said = to.initRoot<idl::Frame>().initRejection();
   said.setCode(static_cast<std::uint16_t>(what.why.code));
-  fill(said.initText(size_of(what.why.text)), what.why.text);
+  fill(said.initMessage(size_of(what.why.message)), what.why.message);
 }
 
 result<welcome> read_welcome(const message& from) {
   result<welcome> outcome{bad("the peer did not answer hello with welcome")};
   const auto whole = catching_kj("an answer to hello that cannot be read", [&] {
-    if (from.kind() == frame_kind::refusal) outcome = read(from.root().getRefusal());
+    if (from.kind() == frame_kind::refusal) outcome = read(from.root().getRejection());
     if (from.kind() == frame_kind::welcome) outcome = read(from.root().getWelcome());
   });
   if (!whole) return whole.error();

@@ -1,5 +1,5 @@
-// How two nodes introduce themselves on a new link, and what comes of it: `Hello`, `Welcome` and `Refusal` of
-// idl/troupe/call.capnp.
+// How two nodes introduce themselves on a new link, and what comes of it: `Hello`, `Welcome` and `Rejection`
+// of idl/troupe/call.capnp.
 //
 // The connecting side says hello; the other side compares it with its own (`agree`) and answers welcome, or
 // why not. The connecting side does the same with the welcome. What both then use is what both understand.

@@ -8,7 +8,7 @@ std::string reason_of(const kj::Exception& problem) {
     return "it expands to more than its size on the wire, through aliased pointers or zero-sized list "
            "elements";
   if (said.find("deeply-nested") != std::string::npos)
-    return "it is nested deeper than links.frames.nesting_max allows";
+    return "it is nested deeper than connections.frames.max_nesting_depth allows";
   // "expected size < max [5 < 3]; the reason"
   const auto asserted = said.starts_with("expected ") ? said.find("; ") : std::string::npos;
   return asserted == std::string::npos ? said : said.substr(asserted + 2);

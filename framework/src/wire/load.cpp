@@ -16,16 +16,16 @@ std::uint32_t micros(duration value) {
 
 void write(idl::Load::Builder to, const rpc::load_report& what) {
   to.setInFlight(what.in_flight);
-  to.setYours(what.yours);
+  to.setConnectionInFlight(what.yours);
   to.setWorkers(what.workers);
   to.setLimit(what.limit);
   to.setQueueMicros(micros(what.queue_delay));
   to.setServiceMicros(micros(what.service_time));
   to.setServiceAgeMicros(micros(what.service_age));
   to.setSuspended(what.suspended);
-  to.setWaitedMicros(micros(what.spent.waited));
-  to.setWorkedMicros(micros(what.spent.worked));
-  to.setAwaitedMicros(micros(what.spent.awaited));
+  to.setRequestQueueMicros(micros(what.spent.waited));
+  to.setRequestExecutionMicros(micros(what.spent.worked));
+  to.setRequestSuspendedMicros(micros(what.spent.awaited));
   to.setOverloaded(what.has(rpc::load_flag::overloaded));
   to.setDraining(what.has(rpc::load_flag::draining));
 }
@@ -34,16 +34,16 @@ rpc::load_report read(idl::Load::Reader from) {
   const auto flags = (from.getOverloaded() ? 1u : 0u) | (from.getDraining() ? 2u : 0u);
   return {.in_flight = from.getInFlight(),
           .suspended = from.getSuspended(),
-          .yours = from.getYours(),
+          .yours = from.getConnectionInFlight(),
           .workers = from.getWorkers(),
           .limit = from.getLimit(),
           .queue_delay = std::chrono::microseconds(from.getQueueMicros()),
           .service_time = std::chrono::microseconds(from.getServiceMicros()),
           .service_age = std::chrono::microseconds(from.getServiceAgeMicros()),
           .flags = static_cast<rpc::load_flag>(flags),
-          .spent = {.waited = std::chrono::microseconds(from.getWaitedMicros()),
-                    .worked = std::chrono::microseconds(from.getWorkedMicros()),
-                    .awaited = std::chrono::microseconds(from.getAwaitedMicros())}};
+          .spent = {.waited = std::chrono::microseconds(from.getRequestQueueMicros()),
+                    .worked = std::chrono::microseconds(from.getRequestExecutionMicros()),
+                    .awaited = std::chrono::microseconds(from.getRequestSuspendedMicros())}};
 }
 
 }  // namespace troupe::wire

@@ -21,10 +21,10 @@ std::uint64_t traversal_limit(message_defect defect, std::size_t words) {
 
 message::message(frame what, const frame_limits& limits)
     : frame_(std::move(what)),
-      defect_(validate(frame_.words, limits.nesting_max)),
+      defect_(validate(frame_.words, limits.max_nesting_depth)),
       reader_(kj::arrayPtr(frame_.words.data(), frame_.words.size()),
               {.traversalLimitInWords = traversal_limit(defect_, frame_.words.size()),
-               .nestingLimit = limits.nesting_max}),
+               .nestingLimit = limits.max_nesting_depth}),
       root_(reader_.getRoot<idl::Frame>()) {}
 
 frame_kind message::kind() const {
@@ -33,7 +33,7 @@ frame_kind message::kind() const {
       return frame_kind::hello;
     case idl::Frame::WELCOME:
       return frame_kind::welcome;
-    case idl::Frame::REFUSAL:
+    case idl::Frame::REJECTION:
       return frame_kind::refusal;
     case idl::Frame::REQUEST:
       return frame_kind::request;
@@ -51,7 +51,7 @@ frame_kind message::kind() const {
       return frame_kind::unknown;
     case idl::Frame::LOAD_QUERY:
       return frame_kind::load_query;
-    case idl::Frame::LOAD_ANSWER:
+    case idl::Frame::LOAD_RESPONSE:
       return frame_kind::load_answer;
     case idl::Frame::ITEM:
       return frame_kind::item;

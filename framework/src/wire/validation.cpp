@@ -51,9 +51,9 @@ class pointer_walk {
     empty_left_ = free_empty_elements + words_left_ * sizeof(capnp::word);
   }
 
-  message_defect run(int nesting_max) {
+  message_defect run(int max_nesting_depth) {
     if (segments_.empty() || segments_[0].empty()) return message_defect::invalid_pointer;
-    visit_pointers(segments_[0], 0, 1, nesting_max);
+    visit_pointers(segments_[0], 0, 1, max_nesting_depth);
     return defect_;
   }
 
@@ -169,28 +169,28 @@ std::string_view describe(message_defect defect) {
   return "the message is invalid";
 }
 
-message_defect validate(capnp::MessageReader& message, int nesting_max) {
+message_defect validate(capnp::MessageReader& message, int max_nesting_depth) {
   std::vector<segment_words> segments;
   while (segments.size() < segments_max) {
     const auto next = message.getSegment(static_cast<capnp::uint>(segments.size()));
     if (next.begin() == nullptr) break;
     segments.emplace_back(next.begin(), next.size());
   }
-  return pointer_walk(segments).run(nesting_max);
+  return pointer_walk(segments).run(max_nesting_depth);
 }
 
-message_defect validate(std::span<const capnp::word> framed, int nesting_max) {
+message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth) {
   if (framed.empty()) return message_defect::invalid_pointer;
   std::array<std::uint32_t, 2> table{};  // the number of segments minus one, and the size of the first
   std::memcpy(table.data(), framed.data(), sizeof table);
   if (table[0] == 0 && table[1] < framed.size()) {
     const auto only = framed.subspan(1, table[1]);
-    return pointer_walk({&only, 1}).run(nesting_max);
+    return pointer_walk({&only, 1}).run(max_nesting_depth);
   }
   const auto segments = std::size_t{table[0]} + 1;
   KJ_REQUIRE(segments <= segments_max, "it has too many segments", segments, segments_max);
   capnp::FlatArrayMessageReader message(kj::arrayPtr(framed.data(), framed.size()));
-  return validate(message, nesting_max);
+  return validate(message, max_nesting_depth);
 }
 
 }  // namespace troupe::wire

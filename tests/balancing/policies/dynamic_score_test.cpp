@@ -12,7 +12,7 @@ using namespace troupe::balancing::test;
 TEST_CASE("the dynamic score keeps a key at its owner until the owner is busier than the others") {
   bench it(4);
   it.warm();
-  request what;
+  pick_args what;
   what.key = 99;
   const replica_index owner = it.pick(what).replica;
   for (int i = 0; i < 20; ++i) CHECK(it.pick(what).replica == owner);
@@ -28,7 +28,7 @@ TEST_CASE("a key leaves an owner that returns errors for four calls in five, alt
     for (replica_index replica = 0; replica < 4; ++replica)
       fixture.serve(replica, 10ms, replica == owner && i % 5 != 0 ? outcome::error : outcome::success);
   CHECK(fixture.pick(keyed(99)).replica != owner);
-  CHECK_FALSE(fixture.seen().is_barred(owner));
+  CHECK_FALSE(fixture.seen().is_ejected(owner));
 }
 
 TEST_CASE("equal scores are broken uniformly") {

@@ -16,7 +16,7 @@ TEST_CASE("weighted by metrics follows speed, capacity and success") {
     }
     it.now += 3s;  // warm; the difference is remembered in part
     auto share = it.picks(1000);
-    const double slower = it.seen().slowness(1) / it.seen().slowness(0);
+    const double slower = it.seen().relative_service_time(1) / it.seen().relative_service_time(0);
     CHECK(share[0] > 500);
     CHECK(static_cast<double>(share[0]) / share[1] == doctest::Approx(slower).epsilon(.05));
   }

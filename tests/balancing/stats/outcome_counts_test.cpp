@@ -44,7 +44,7 @@ TEST_CASE("the share of successes is a share, and near the true one after many c
   random_source random(5);
   it.at.success = .5;
   for (int i = 0; i < 2000; ++i) {
-    it.play(1, random.unit() < .7 ? end::success : end::failure);
+    it.play(1, random.uniform() < .7 ? end::success : end::failure);
     REQUIRE(it.success() >= 0);
     REQUIRE(it.success() <= 1);
   }

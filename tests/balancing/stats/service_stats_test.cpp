@@ -22,14 +22,14 @@ rpc::load_report after(duration awaited, std::uint32_t in_flight = 1, std::uint3
 }
 
 void serve(bench& it, replica_index who, std::uint32_t method, duration awaited) {
-  request what{.group = method};
-  what.only = it.replicas.node_of(who);
+  pick_args what{.group = method};
+  what.pinned_node = it.replicas.node_of(who);
   const picked_replica picked = it.begin(what);
   const time_point started = it.now;
   const rpc::load_report load = after(awaited);
   it.now += 11ms + awaited;
   attempt_result how{.group = method, .started = started, .depth = picked.depth, .load = &load};
-  it.replicas.ended(picked.replica, picked.life, how, it.now);
+  it.replicas.ended(picked.replica, picked.generation, how, it.now);
 }
 
 }  // namespace

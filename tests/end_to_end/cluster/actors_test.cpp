@@ -10,10 +10,10 @@ TEST_CASE("an account outlives its node and its cluster, and the command says wh
       R"(call bank.Teller.transfer '{"teller": "t", "order": {"number": 1, "from": "ann", "to": "bob", "cents": 120}}')";
   here.succeeds(up);
   here.succeeds(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
-  const std::string owner = here.succeeds("where bank.Account ann -o json").read().at("owner");
+  const std::string owner = here.succeeds("locate bank.Account ann -o json").read().at("owner");
   here.succeeds("kill " + owner);
   here.succeeds(transfer);
-  const auto now = here.succeeds("where bank.Account ann -o json").read();
+  const auto now = here.succeeds("locate bank.Account ann -o json").read();
   CHECK(now.at("owner").get<std::string>() != owner);
   CHECK(now.at("version").get<int>() >= 2);
   CHECK(here.succeeds("actors bank.Account -o json").read().at("nodes").size() == 2);

@@ -121,7 +121,7 @@ TEST_CASE("the command tells who is in a cluster, and what they serve") {
         std::string::npos);
   const auto method = at.succeeds("describe hello.Greeter -o json").read().at("methods").front();
   CHECK(method.at("signature").get<std::string>() == "greet (name :Text) -> (greeting :Text, from :Text)");
-  CHECK(method.at("safety").get<std::string>() == "readOnly");
+  CHECK(method.at("idempotency").get<std::string>() == "readOnly");
   CHECK(method.at("timeoutMicros").get<int>() == 500'000);
 
   // From outside of the folder that has its state.
@@ -203,7 +203,7 @@ TEST_CASE("the command tells who came and went, how far apart they are, and lets
   // What one node has seen, line by line.
   const auto history = [&] {
     std::vector<json> all;
-    std::istringstream lines(at.succeeds("members --watch --for 100ms --node greeter-1 -o json").out);
+    std::istringstream lines(at.succeeds("members --watch --duration 100ms --node greeter-1 -o json").out);
     for (std::string line; std::getline(lines, line);) all.push_back(json::parse(line));
     return all;
   };
@@ -231,7 +231,7 @@ TEST_CASE("the command tells who came and went, how far apart they are, and lets
 
   at.succeeds("restart greeter-2");
   const auto left = at.succeeds("leave greeter-2 -o json").read();
-  CHECK(left.at("known").get<int>() == 1);
+  CHECK(left.at("acknowledgements").get<int>() == 1);
   const auto members = at.succeeds("members --node greeter-1 -o json").read().at("members");
   REQUIRE(members.size() == 2);
   CHECK(members[members[0].at("name") == "greeter-2" ? 0 : 1].at("state").get<std::string>() == "left");
@@ -290,13 +290,13 @@ TEST_CASE("top and tap show what is going on") {
   const desk at;
   const auto url = at.succeeds("up " + at.hello() + " -o json").read().at("http").get<std::string>();
   const auto where = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
-  CHECK(has(at.succeeds("top --every 100ms --for 100ms").out, "nobody calls anything"));
+  CHECK(has(at.succeeds("top --interval 100ms --duration 100ms").out, "nobody calls anything"));
   std::atomic<bool> over{false};
   std::thread calling([&] {
     while (!over) (void)http::post(where, "/hello.Greeter/greet", R"({"name": "Ann"})");
   });
-  const auto top = at.troupe("top --every 500ms --for 500ms -o json");
-  const auto tap = at.troupe("tap hello.Greeter.greet --for 1s");
+  const auto top = at.troupe("top --interval 500ms --duration 500ms -o json");
+  const auto tap = at.troupe("tap hello.Greeter.greet --duration 1s");
   over = true;
   calling.join();
   double share = 0;
@@ -339,8 +339,8 @@ TEST_CASE("a trace shows what was called for a call, over all nodes") {
   const auto refused = http::post(gateway, "/shop.Cart/checkout", R"({"user": "bob"})", {header});
   CHECK(refused.status == 404);
   const auto traced = at.succeeds("trace " + trace + " -o json").read();
-  REQUIRE(traced.at("lines").size() == 1);
-  const auto call = traced.at("lines").at(0).at("call").get<std::string>();
+  REQUIRE(traced.at("logLines").size() == 1);
+  const auto call = traced.at("logLines").at(0).at("call").get<std::string>();
   const auto logged = at.succeeds("logs --call " + call).out;
   CHECK_MESSAGE(has(logged, call + "] order " + call + " of bob is given up\n"), logged);
   CHECK(std::count(logged.begin(), logged.end(), '\n') == 1);
@@ -372,11 +372,11 @@ TEST_CASE("what became of a call is told by the node that made it") {
   const auto told = at.succeeds("explain " + name + " -o json").read();
   CHECK(told.at("from").get<std::string>() == "cart-1");
   CHECK(told.at("policy").get<std::string>() == "consistent_hash");  // as the IDL says
-  CHECK(told.at("safety").get<std::string>() == "idempotent");
+  CHECK(told.at("idempotency").get<std::string>() == "idempotent");
   CHECK(told.at("code").get<std::string>() == "INTERNAL");
   REQUIRE(told.at("attempts").size() >= 1);
   CHECK(told.at("attempts")[0].at("node").get<std::string>().starts_with("inventory-"));
-  CHECK(told.at("attempts")[0].at("whatFollowed").get<std::string>() == "its answer is the call's");
+  CHECK(told.at("attempts")[0].at("nextStep").get<std::string>() == "its answer is the call's");
   CHECK(has(at.succeeds("explain " + name).out, "WHY CHOSEN"));
 
   CHECK(at.troupe("explain " + name + " --node cart-2").code == 3);
@@ -412,7 +412,7 @@ TEST_CASE("the command talks both ways, and ends where its input does, or makes 
   const desk at;
   troupe::node server({.cluster = "talk", .log = {.level = "warn"}});
   server.host<parrot>();
-  server.ready();
+  server.mark_ready();
   const auto call = "--address " + to_string(server.address()) + " call store.Store.talk";
   const auto said = at.troupe(call, R"(printf '"ann"\n"bob"\n' | timeout 25)");
   CHECK_MESSAGE(said.code == 0, said.err);
@@ -457,7 +457,7 @@ TEST_CASE("what cannot be done is said, by a code that does not change") {
   CHECK(has(slow.err, "\"fastest\" is no balancing policy. There are: dynamic_score, "));
   const auto slip = at.troupe("policy hello.Greeter dynamic_score --weight lod=1");
   CHECK(slip.code == 2);
-  CHECK(has(slip.err, "\"lod\" is no term of the score. There are: barred, "));
+  CHECK(has(slip.err, "\"lod\" is no term of the score. There are: ejected, "));
   CHECK(at.troupe("policy hello.Nobody random").code == 3);
   CHECK(at.troupe("policy hello.Greeter random --node nobody").code == 3);
   CHECK(at.troupe("explain hello.Greeter --method wave").code == 3);

@@ -60,7 +60,7 @@ void check_charges(example& shop, std::size_t expected) {
   std::size_t charges = 0;
   const auto payment = shop.node().client<shop::Payment>();
   for (const auto replica : shop.members("payment")) {
-    const auto told = good(payment.report().on(replica).wait());
+    const auto told = good(payment.report().to_node(replica).wait());
     CHECK(told->getExecutedTwice() == 0);
     for (const auto charge : told->getCharges()) {
       ++charges;
@@ -115,7 +115,7 @@ TEST_CASE(
     return added->getCount();
   };
   // A router chooses among the replicas that it has a link to: here, all of them.
-  for (const auto replica : shop.members("cart")) (void)good(cart.get("nobody").on(replica).wait());
+  for (const auto replica : shop.members("cart")) (void)good(cart.get("nobody").to_node(replica).wait());
 
   CHECK(add("ann", "tea", 3) == 3);
   CHECK(add("ann", "cup", 1) == 4);
@@ -143,7 +143,7 @@ TEST_CASE(
     (void)add("max", "kettle", 100);
     const auto risky = cart.checkout("max").wait();
     REQUIRE_FALSE(risky);
-    CHECK(risky.error().text == "nothing was paid: that is too much for one order");
+    CHECK(risky.error().message == "nothing was paid: that is too much for one order");
     CHECK(items_of("max") == 1);
   }
 

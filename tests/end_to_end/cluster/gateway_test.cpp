@@ -41,7 +41,7 @@ troupe::node gateway_of(const troupe::local::local_cluster& cluster) {
   options.join = cluster.addresses();
   options.keyring = cluster.keyring();
   options.log.level = "warn";
-  options.gateway.listen = options.gateway.rpc = "127.0.0.1:0";
+  options.gateway.listen = options.gateway.rpc_listen = "127.0.0.1:0";
   return troupe::node(options);
 }
 
@@ -74,7 +74,7 @@ void call_by_rpc(const troupe::endpoint& to, const std::atomic<bool>& over, call
 TEST_CASE("a killed and a frozen replica fail no idempotent call over HTTP, nor over Cap'n Proto RPC") {
   troupe::test::example hello("hello", {}, 3);
   auto gateway = gateway_of(hello.cluster());
-  gateway.ready();
+  gateway.mark_ready();
   std::atomic<bool> over{false};
   calls by_http, by_rpc;
   std::thread http_caller([&] { call_by_http(*gateway.gateway_address(), over, by_http); });
@@ -105,7 +105,8 @@ TEST_CASE("explain foretells the replica of the very first call, in 100 columns"
       http::post(troupe::parse_endpoint(url.substr(7)).value(), "/shop.Cart/get", R"({"user": "ann"})");
   for (const auto& each : foretold.at("candidates")) {
     CHECK(each.at("state") == "healthy");
-    CHECK(has(said.body, each.at("node").get<std::string>()) == (each.at("next").get<double>() == 1));
+    CHECK(has(said.body, each.at("node").get<std::string>()) ==
+          (each.at("pickProbability").get<double>() == 1));
   }
   at.succeeds("policy shop.Cart dynamic_score");
   std::istringstream lines(before + at.succeeds(explain).out);

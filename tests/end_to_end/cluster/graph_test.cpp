@@ -34,7 +34,7 @@ TEST_CASE("a slow service at the last level is found from the first") {
   (void)http::post(where, "/shop.Cart/add", R"({"user": "max", "item": {"name": "kettle", "count": 100}})");
   (void)http::post(where, "/shop.Cart/checkout", R"({"user": "max"})");
   const auto charge = at.succeeds("calls shop.Payment -o json").read().at("calls").at(0);
-  CHECK(charge.at("ageMicros").get<double>() >= 50'000);
+  CHECK(charge.at("chainAgeMicros").get<double>() >= 50'000);
   const auto told = at.succeeds("explain " + charge.at("name").get<std::string>()).out;
   CHECK_MESSAGE(has(told, "shop.Cart.checkout by gateway-1"), told);
 }

@@ -50,7 +50,7 @@ class loaded_greeters {
     const auto told = hello_.node().explain("hello.Greeter");
     REQUIRE(bool(told));
     for (const auto& candidate : told->candidates)
-      if (candidate.name == node) return candidate.why.empty();
+      if (candidate.name == node) return candidate.exclusion_reason.empty();
     return false;
   }
 
@@ -76,7 +76,7 @@ class loaded_greeters {
 
 std::optional<troupe::node_id> id_of(troupe::node& in, const std::string& name) {
   for (const auto& member : in.members())
-    if (member.name == name) return member.self.node;
+    if (member.name == name) return member.id.node;
   return std::nullopt;
 }
 
@@ -110,7 +110,7 @@ TEST_CASE("a replica that is told to stop finishes what it has, ends with code 0
                           .node()
                           .client<troupe::admin::Admin>()
                           .fault("hello.Greeter", 100'000, 0, 0)
-                          .on(*id)
+                          .to_node(*id)
                           .wait();
   REQUIRE_MESSAGE(slowed, (slowed ? "" : slowed.error().explain()));
   REQUIRE(three.hello().cluster().kill("greeter-2", SIGTERM));

@@ -49,9 +49,12 @@ owned_fd connect_by_tcp(const troupe::endpoint& to) {
 class exposed_node {
  public:
   explicit exposed_node(bool uses_tls) : uses_tls_(uses_tls) {
-    std::vector<std::string> arguments = {"--name=exposed",        "--cluster=exposed",
-                                          "--listen=127.0.0.1:0",  "--gateway.listen=127.0.0.1:0",
-                                          "--metrics=127.0.0.1:0", "--gateway.rpc=127.0.0.1:0"};
+    std::vector<std::string> arguments = {"--name=exposed",
+                                          "--cluster=exposed",
+                                          "--listen=127.0.0.1:0",
+                                          "--gateway.listen=127.0.0.1:0",
+                                          "--metrics-listen=127.0.0.1:0",
+                                          "--gateway.rpc_listen=127.0.0.1:0"};
     if (uses_tls) {
       const auto command =
           "cd " + folder_.path().string() +
@@ -99,10 +102,10 @@ class exposed_node {
       troupe::node_options options;
       options.role = troupe::membership::role::observer;
       options.join = {to_string(link)};
-      options.links.nearby = by_unix_socket;
+      options.connections.unix_sockets = by_unix_socket;
       options.log.level = "off";
       const troupe::node caller(options);
-      CHECK(caller.client<hello::Greeter>().greet("ann").within(20s).wait());
+      CHECK(caller.client<hello::Greeter>().greet("ann").timeout(20s).wait());
     }
   }
 

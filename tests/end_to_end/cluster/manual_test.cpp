@@ -14,7 +14,7 @@ TEST_CASE("troupe docs finds a section by its words, and prints it by its name")
     CHECK(at.troupe("docs " + nothing).code == 3);
 }
 
-TEST_CASE("each verb has a manual page, those of verbs too") {
+TEST_CASE("each command has a manual page, subcommands too") {
   const desk at;
   at.succeeds("man pages");
   for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-sim-balance.1"})
@@ -22,18 +22,18 @@ TEST_CASE("each verb has a manual page, those of verbs too") {
   CHECK(has(at.troupe("man pages/troupe.1").err, "cannot write"));
 }
 
-TEST_CASE("a line is completed by verbs, options, choices and nodes") {
+TEST_CASE("a line is completed by commands, options, choices and nodes") {
   const desk at;
   const auto after = [&](const std::string& line) {
     return at.troupe("completion --line '" + line + "'").out;
   };
   CHECK(after("troupe dra").starts_with("drain\t"));
   CHECK(after("troupe --cluster up sim mem").starts_with("membership\t"));
-  CHECK(after("troupe drain --wh") == "--why\tfor the node's log\n");
+  CHECK(after("troupe drain --rea") == "--reason\tfor the node's log\n");
   CHECK(after("troupe drain --clu").starts_with("--cluster\t"));
-  CHECK(after("troupe keys ret") == "retire\t\n");
-  CHECK(after("troupe keys new ").empty());
+  CHECK(after("troupe keyring ret") == "retire\t\n");
+  CHECK(after("troupe keyring new ").empty());
   CHECK(after("troupe drain ").empty());
   at.succeeds("up " + at.hello());
-  CHECK(after("troupe drain --why \"new kernel\" gr") == "greeter-1\t\ngreeter-2\t\n");
+  CHECK(after("troupe drain --reason \"new kernel\" gr") == "greeter-1\t\ngreeter-2\t\n");
 }

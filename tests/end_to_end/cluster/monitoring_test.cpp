@@ -108,7 +108,7 @@ TEST_CASE("Prometheus scrapes a cluster through a kill, and the dashboard's quer
       [&] { return !watching.ask("sum by (service, code) (rate(troupe_client_calls_total[1m]))").empty(); }));
   // One that is refused, one that fails, and one that the gateway's node serves: so each panel has something
   // to show.
-  at.succeeds("fault greeter-2 hello.Greeter --refuse 100");
+  at.succeeds("fault greeter-2 hello.Greeter --reject 100");
   CHECK(http::post(where, "/hello.Greeter/greet", "{}").status != 200);
   at.succeeds("fault greeter-2 hello.Greeter --fail 100");
   CHECK(http::post(where, "/hello.Greeter/greet", "{}").status == 500);

@@ -60,7 +60,7 @@ class example {
   std::vector<troupe::node_id> members(const std::string& group) {
     std::vector<troupe::node_id> found;
     for (const auto& each : node_->members())
-      if (each.name.starts_with(group + "-")) found.push_back(each.self.node);
+      if (each.name.starts_with(group + "-")) found.push_back(each.id.node);
     return found;
   }
 

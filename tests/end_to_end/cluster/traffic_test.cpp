@@ -29,14 +29,14 @@ TEST_CASE("a load is told by replica, recorded, replayed, compared and simulated
   at.succeeds("up " + at.shop());
   const std::string get = R"(shop.Cart.get '{"user": "user{1..100}"}' --timeout 20s)";
   const auto told =
-      at.succeeds("bench " + get + " --in-flight 4 --calls 300 --expect errors=0 --picture p.svg -o json")
+      at.succeeds("bench " + get + " --concurrency 4 --calls 300 --expect errors=0 --chart p.svg -o json")
           .read();
   CHECK(told.at("calls").get<int>() == 300);
   CHECK(told.at("replicas").size() == 3);
   CHECK(std::filesystem::exists(at.folder().path() / "p.svg"));
 
   record_under(at, "shop.Cart", get);
-  const std::string replay = "replay calls --timeout 20s --pace 10 --compare --node cart-1";
+  const std::string replay = "replay calls --timeout 20s --speed 10 --compare --node cart-1";
   CHECK(has(at.succeeds(replay + " --ignore servedBy").out, "all answers are as recorded"));
   const auto moved = at.troupe(replay + " -o json");
   CHECK(moved.code == 1);
@@ -59,6 +59,7 @@ TEST_CASE("a recorded charge names nobody, and is not made again without the wor
   CHECK_FALSE(has(listed, "hush"));
   const auto refused = at.troupe("replay calls");
   CHECK(refused.code == 2);
-  CHECK(has(refused.err, "--unsafe"));
-  CHECK(at.succeeds("replay calls --unsafe --in-flight 4 -o json").read().at("calls").get<int>() == 200);
+  CHECK(has(refused.err, "--non-idempotent"));
+  CHECK(at.succeeds("replay calls --non-idempotent --concurrency 4 -o json").read().at("calls").get<int>() ==
+        200);
 }

@@ -34,14 +34,14 @@ std::list<part> parts;
 void learn(reflection::interface_view view) {
   auto& made = parts.emplace_back(part{std::move(view)});
   for (const auto& each : made.view.methods()) {
-    made.left_out.at(made.methods.size()) = each.facts.name.starts_with("retired");
-    made.methods.push_back({each.facts.interface_id, each.facts.ordinal, each.facts.name, each.facts.traits});
+    made.left_out.at(made.methods.size()) = each.info.name.starts_with("retired");
+    made.methods.push_back({each.info.interface_id, each.info.ordinal, each.info.name, each.info.traits});
   }
   made.descriptor = {.id = made.view.schema().getProto().getId(),
                      .service = made.view.service(),
                      .methods = made.methods,
                      .schema = [] { return parts.front().view.schema(); },  // true where there is one
-                     .left_out = made.left_out};
+                     .unimplemented_methods = made.left_out};
 }
 
 class understudy final : public service {
@@ -55,18 +55,18 @@ class understudy final : public service {
                   capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) override {
     const auto* const method = played_.view.find(interface_id, ordinal);
     if (played_.descriptor.implemented().lacks(interface_id + ordinal))
-      co_return ctx.refuse(code::unimplemented, "it has no such method");
+      co_return ctx.reject(code::unimplemented, "it has no such method");
     if (!ctx.metadata("lose").empty())
       co_return ctx.attempt() == 1 ? troupe::internal::context_access::request(ctx).abandon("lost")
                                    : ctx.fail(code::aborted, "repeated");
     if (ctx.metadata("method").empty()) co_return;
-    if (ctx.metadata("method") != method->facts.name ||
+    if (ctx.metadata("method") != method->info.name ||
         !test::reads_as(params, method->params, ctx.metadata("params")))
       co_return ctx.fail(code::data_loss, "it is misread");
     const auto answer = [&](capnp::AnyPointer::Builder to) {
       (void)reflection::fill_item(ctx.metadata("answer"), test::answer_type(*method), to);
     };
-    if (!method->item) co_return answer(results);
+    if (!method->result_item_type) co_return answer(results);
     sink<capnp::AnyPointer> items(ctx);
     co_await items.send(answer);
   }

@@ -10,7 +10,9 @@
 namespace troupe::test {
 
 /// What an answer consists of: the one item of a stream, or the results.
-inline capnp::Type answer_type(const reflection::method_view& of) { return of.item.value_or(of.results); }
+inline capnp::Type answer_type(const reflection::method_view& of) {
+  return of.result_item_type.value_or(of.results);
+}
 
 /// Whether a program that takes `value` for a `type` reads what `meant` says in JSON.
 inline bool reads_as(capnp::AnyPointer::Reader value, capnp::Type type, std::string_view meant) {

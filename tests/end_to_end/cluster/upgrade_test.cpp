@@ -50,7 +50,7 @@ class company : public desk {
   void restart(const std::string& name, const node& caller) const {
     const auto life = [&] {
       for (const auto& each : caller.members())
-        if (each.name == name && each.mode == membership::mode::ready) return each.self.epoch.value;
+        if (each.name == name && each.mode == membership::mode::ready) return each.id.epoch.value;
       return std::uint64_t{0};
     };
     std::uint64_t before = 0;
@@ -104,7 +104,7 @@ verdict verdict_of(const outcome& checked) {
   const auto told = checked.read();
   for (const auto& one : told.at("changes")) {
     const auto kind = one.at("breaks").get<std::string>();
-    for (const auto& whom : one.at("for").get<std::vector<std::string>>())
+    for (const auto& whom : one.at("affects").get<std::vector<std::string>>())
       said.insert(kind == "source" ? kind : kind + " " + whom.substr(0, whom.find(' ')));
   }
   CHECK(checked.code == (said.empty() ? 0 : 1));
@@ -133,34 +133,34 @@ struct side {
 template <class Call>
 Call scripted(Call call, const script& by) {
   return std::move(call)
-      .within(20s)
-      .with("method", by.method)
-      .with("params", by.params)
-      .with("answer", by.answer);
+      .timeout(20s)
+      .metadata("method", by.method)
+      .metadata("params", by.params)
+      .metadata("answer", by.answer);
 }
 
 /// Whether the call fails, or one of the two reads something else than the other one meant.
 bool goes_wrong(const side& caller, const side& replica, const node& through) {
   if (!caller.can_ask || (replica.method != nullptr && !replica.can_answer)) return false;
   const auto& method = *caller.method;
-  if (!method.item) {
-    const auto reply = scripted(through.reflective().start(method, caller.params), replica.means).wait();
+  if (!method.result_item_type) {
+    const auto reply = scripted(through.dynamic_client().start(method, caller.params), replica.means).wait();
     return !reply || !reads_as(*reply, method.results, caller.means.answer);
   }
-  auto reply = scripted(through.reflective().start_stream(method, caller.params), replica.means).wait();
+  auto reply = scripted(through.dynamic_client().start_stream(method, caller.params), replica.means).wait();
   if (!reply) return true;
   const auto item = reply.next().wait();
-  return !item || !reads_as(*item, *method.item, caller.means.answer);
+  return !item || !reads_as(*item, *method.result_item_type, caller.means.answer);
 }
 
 /// What a caller does about a call whose answer is lost.
 struct conduct {
   conduct(const side& caller, const node& through) : key(affinity_key(*caller.method, caller.params)) {
     const auto call = [&] {
-      return through.reflective().start(*caller.method, caller.params).with("lose", "it");
+      return through.dynamic_client().start(*caller.method, caller.params).metadata("lose", "it");
     };
-    repeats = call().within(20s).wait().error().code == code::aborted;
-    patience = call().wait().error().allowed;
+    repeats = call().timeout(20s).wait().error().code == code::aborted;
+    patience = call().wait().error().timeout;
   }
   std::optional<std::uint64_t> key;
   bool repeats = false;
@@ -259,8 +259,8 @@ class callers {
           const std::string& params = "{}")
       : said_(of, {method, params, "{}"}) {
     REQUIRE(said_.can_ask);
-    const auto call = [this, by = through.reflective()] {
-      return by.start(*said_.method, said_.params).within(20s);
+    const auto call = [this, by = through.dynamic_client()] {
+      return by.start(*said_.method, said_.params).timeout(20s);
     };
     REQUIRE(eventually([&] { return bool(call().wait()); }));  // it has heard of a replica
     load_.emplace(200, [call](std::uint64_t, load::steady_load::done done) {
@@ -280,7 +280,7 @@ class callers {
 };
 
 TEST_CASE("no idempotent call fails while methods come and go, a field is added and the service is renamed") {
-  const std::string head = "interface I $Troupe.service(NAME) $Troupe.safety(idempotent) ";
+  const std::string head = "interface I $Troupe.service(NAME) $Troupe.idempotency(idempotent) ";
   const auto second = head + "{ get @0 (user :Text, limit :UInt32 = 10); retired1 @1 (); count @2 (); }";
   const company shop;
   const auto old_cart = service_in(shop.write("Cart", head + "{ get @0 (user :Text); clear @1 (); }"));

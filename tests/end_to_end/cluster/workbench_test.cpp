@@ -45,10 +45,11 @@ class running_dev {
 }  // namespace
 
 TEST_CASE(
-    "alone the command shows its verbs in groups, and it tells of slips in the format that was asked for") {
+    "alone the command shows its commands in groups, and it tells of slips in the format that was asked "
+    "for") {
   const desk at;
   CHECK(has(at.succeeds("").out, "Run a cluster on this machine:\n  up "));
-  CHECK(has(at.troupe("memebrs").err, "there is no verb 'memebrs'; did you mean 'members'?"));
+  CHECK(has(at.troupe("memebrs").err, "there is no command 'memebrs'; did you mean 'members'?"));
   CHECK(has(at.troupe("store chek").err, "did you mean 'check'?"));
   CHECK(has(at.troupe("ps --adress x").err, "did you mean 'address'?"));
   for (const auto* line : {"-o json bogus", "kill -o json", "ps --bogus --output=json", "ps -o json"}) {
@@ -76,10 +77,10 @@ TEST_CASE("a cluster is found from below, called by a schema's file, and says wh
 
   at.succeeds("policy hello.Greeter dynamic_score --weight load=.8 --node greeter-2");
   const auto set = at.succeeds("policy hello.Greeter -o json").read();
-  CHECK(set.at("setBy").dump() == R"({"greeter-1":"default","greeter-2":"order"})");
+  CHECK(set.at("setBy").dump() == R"({"greeter-1":"default","greeter-2":"runtime"})");
   CHECK(set.at("weights").dump() == R"({"greeter-1":[],"greeter-2":["load=0.8"]})");
   at.succeeds("policy hello.Greeter --reset");
-  CHECK_FALSE(has(at.succeeds("policy hello.Greeter").out, "order"));
+  CHECK_FALSE(has(at.succeeds("policy hello.Greeter").out, "runtime"));
 
   at.succeeds("fault greeter-2 hello.Greeter --fail 100");
   const auto failure = json::parse(at.troupe(std::string(greet) + " --node greeter-2 -o json").err);
@@ -159,17 +160,18 @@ TEST_CASE("a plan is checked before it does harm, is judged by its calls, and cl
   CHECK(at.state_of("greeter-1") == "running");
   CHECK(has(play("step = [{}]\nexpect.erors = 1").err, "line 2: expect.erors means nothing"));
   CHECK(has(play("step = [{run = 'logs -f', timeout = '50ms'}]").err, "not done within"));
-  CHECK(has(play("step = [{for = '200ms'}]\nexpect.p99 = '1us'").err, "in step 1 p99 is"));
+  CHECK(has(play("step = [{wait_after = '200ms'}]\nexpect.p99 = '1us'").err, "in step 1 p99 is"));
   at.folder().write("greeter-notes", "");
-  CHECK(play("step = [{run = 'fault --node greeter-1 --from greeter-*', for = '100ms'}]").code == 0);
+  CHECK(play("step = [{run = 'fault --node greeter-1 --from greeter-*', wait_after = '100ms'}]").code == 0);
   at.folder().write("plan.toml",
-                    "step = [{run = 'pause --node greeter-1', for = '1m'}]\nfinally = ['resume "
+                    "step = [{run = 'pause --node greeter-1', wait_after = '1m'}]\nfinally = ['resume "
                     "greeter-1']\n[[call]]\nmethod = 'hello.Greeter.greet'");
   (void)at.troupe("chaos plan.toml", "timeout --foreground --signal HUP 1");
   CHECK(at.state_of("greeter-1") == "running");
-  CHECK(play("step = [{run = 'kill greeter-1', for = '200ms'}]").code == 0);
+  CHECK(play("step = [{run = 'kill greeter-1', wait_after = '200ms'}]").code == 0);
 
-  const auto noticed = play("step = [{run = 'fault greeter-2 hello.Greeter --fail 100', for = '200ms'}]");
+  const auto noticed =
+      play("step = [{run = 'fault greeter-2 hello.Greeter --fail 100', wait_after = '200ms'}]");
   CHECK(noticed.code == 1);
   CHECK(noticed.read().at("errors").get<int>() > 0);
 

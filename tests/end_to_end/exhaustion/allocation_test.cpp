@@ -60,7 +60,7 @@ struct stage {
     lab::host_bench(server, std::make_shared<lab::notes>());
   }
 
-  bool answers() const { return static_cast<bool>(bench.echo("x").within(200ms).wait()); }
+  bool answers() const { return static_cast<bool>(bench.echo("x").timeout(200ms).wait()); }
   bool comes_to_answer(std::chrono::milliseconds limit = 30s) const {
     return lab::eventually([this] { return answers(); }, limit);
   }
@@ -100,7 +100,7 @@ int outcome_within(std::size_t more) {
   limit_memory(more);
   std::atomic<int> back{0}, failed{0};
   for (int i = 0; i < 64; ++i)
-    both.bench.bulk([](auto to) { to.setBytes(16u << 20); }).within(5s).then([&](const auto& reply) {
+    both.bench.bulk([](auto to) { to.setBytes(16u << 20); }).timeout(5s).then([&](const auto& reply) {
       failed += reply ? 0 : 1;
       ++back;
     });

@@ -53,7 +53,7 @@ if(loaded MATCHES "lib(pq|sqlite|krb5|gssapi|ldap|systemd)")
 endif()
 
 # A program that lacks a component says which one to link.
-execute_process(COMMAND "${prefix}/${libdir}/troupe/examples/shop/shop_cart" --metrics 127.0.0.1:0
+execute_process(COMMAND "${prefix}/${libdir}/troupe/examples/shop/shop_cart" --metrics-listen 127.0.0.1:0
   TIMEOUT 10 RESULT_VARIABLE status ERROR_VARIABLE complaint)
 if(NOT status EQUAL 1 OR NOT complaint MATCHES "link it with troupe::gateway")
   message(FATAL_ERROR "a program without the gateway exited with ${status}: ${complaint}")

@@ -23,7 +23,7 @@ container = template["spec"]["containers"][0]
 seeds = objects["Service"]["metadata"]["name"]
 [entry_point] = json.loads(re.search(r"^ENTRYPOINT (.*)", (folder / "Dockerfile").read_text(), re.M).group(1))
 os.environ.update(PATH=f"{programs}:{os.environ['PATH']}", RESOLV_MULTI="on")
-key = subprocess.check_output(["troupe", "keys", "new"], text=True).strip()
+key = subprocess.check_output(["troupe", "keyring", "new"], text=True).strip()
 # The Secret's volume. This test runs as the owner of the file, so it needs no group.
 [volume], [mount] = template["spec"]["volumes"], container["volumeMounts"]
 assert volume["name"] == mount["name"] and template["spec"]["securityContext"]["fsGroup"]
@@ -102,7 +102,7 @@ def wait_until_greeted(port):
 gateways = {}
 for role, port in ("member", 8081), ("observer", 8082):
     words = ["--cluster=demo", f"--role={role}", f"--join={seeds}:7000", f"--gateway.listen=127.0.0.1:{port}"]
-    gateways[port] = subprocess.Popen(["troupe", "gateway", *words, "--gossip.resolve_period=60m"], env=pods[0].env)
+    gateways[port] = subprocess.Popen(["troupe", "gateway", *words, "--discovery.resolve_interval=60m"], env=pods[0].env)
     wait_until_greeted(port)
 
 # The last one has nobody to leave a call to.

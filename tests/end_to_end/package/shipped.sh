@@ -7,7 +7,7 @@ cd "$1/share"
 
 troupe docs deploying | grep '^# Deploying'
 . bash-completion/completions/troupe
-COMP_LINE='troupe dra --why' COMP_POINT=10 _troupe
+COMP_LINE='troupe dra --reason' COMP_POINT=10 _troupe
 [ "${COMPREPLY[*]}" = drain ]
 if command -v zsh; then
   zsh -fc '_describe() { print -l ${(P)2} }; words=(troupe sim ""); CURRENT=3; . zsh/*/_troupe' | grep '^balance:'

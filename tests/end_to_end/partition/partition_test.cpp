@@ -32,7 +32,7 @@ class town {
       options.name = name_of(i);
       options.cluster = "town";
       options.listen = private_network::address_of(i) + ":7000";
-      options.gossip_key = key_;
+      options.cluster_key = key_;
       options.profile = troupe::membership_profile::local;
       options.log.level = "off";
       options.pool_threads = 1;
@@ -75,7 +75,7 @@ class town {
   /// Who was held for dead by `observer` so far, each time.
   std::vector<std::string> deaths_seen_by(std::size_t observer) const {
     const auto& who = *nodes_[observer];
-    const auto told = who.client<troupe::admin::Admin>().events(0).on(who.self().node).wait();
+    const auto told = who.client<troupe::admin::Admin>().events(0).to_node(who.self().node).wait();
     REQUIRE_MESSAGE(told, (told ? "" : told.error().explain()));
     std::vector<std::string> all;
     for (const auto one : told->getEvents())

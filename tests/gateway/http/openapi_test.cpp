@@ -29,7 +29,7 @@ TEST_CASE("/openapi.json has every method that HTTP calls, with its types") {
   options.gateway.listen = "127.0.0.1:0";
   node served(options);
   lab::host_bench(served, std::make_shared<lab::notes>());
-  served.ready();
+  served.mark_ready();
   const auto document = json::parse(http::get(*served.gateway_address(), "/openapi.json").body);
   CHECK(document.at("openapi") == "3.1.0");
   const auto& paths = document.at("paths");

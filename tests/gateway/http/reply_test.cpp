@@ -28,15 +28,15 @@ TEST_CASE("each code has the Connect protocol's name and status") {
 TEST_CASE("a call's error is JSON, whatever the application wrote") {
   call_error why;
   why.code = code::aborted;
-  why.text = "the cart \"a\"\n is \xff";
+  why.message = "the cart \"a\"\n is \xff";
   why.target = "shop.Cart.get";
-  why.attempts.push_back({.node = "cart-1", .took = std::chrono::milliseconds(2), .outcome = "failed"});
+  why.attempts.push_back({.node = "cart-1", .elapsed = std::chrono::milliseconds(2), .outcome = "failed"});
   const auto said = gateway::refusal(why);
   CHECK(said.status == 409);
   CHECK(said.body.find(R"("mayHaveExecuted":true)") != std::string::npos);
   CHECK(said.body.starts_with(R"({"code":"aborted","message":"the cart \"a\"\n is )"
                               "\xEF\xBF\xBD"
                               R"(","details":[)"));
-  CHECK(said.body.find(R"("attempts":[{"node":"cart-1","tookMicros":2000,"outcome":"failed"}])") !=
+  CHECK(said.body.find(R"("attempts":[{"node":"cart-1","elapsedMicros":2000,"outcome":"failed"}])") !=
         std::string::npos);
 }

@@ -39,21 +39,22 @@ update update_of(random_source& random) {
   what.incarnation = random() >> 20;
   what.state = static_cast<state>(random.below(4));
   what.mode = static_cast<mode>(random.below(3));
-  what.worker_lag = static_cast<std::uint8_t>(random.below(worker_lag_max + 1));
-  what.accuser_health = static_cast<std::uint8_t>(random());
-  what.accuser = {random()};
-  std::vector<node_id> lossy(random.below(lossy_max + 1));
+  what.worker_lag = static_cast<std::uint8_t>(random.below(max_worker_lag + 1));
+  what.reporter_health = static_cast<std::uint8_t>(random());
+  what.reporter = {random()};
+  std::vector<node_id> lossy(random.below(max_lossy_peers + 1));
   for (std::size_t i = 0; i < lossy.size(); ++i) lossy[i] = {(random() >> 8) + (std::uint64_t{i} << 60)};
-  what.who = make_attributes(text_of(random, 1, node_name_bytes_max), address_of(random), std::move(lossy));
+  what.attributes =
+      make_attributes(text_of(random, 1, node_name_bytes_max), address_of(random), std::move(lossy));
   what.registration_version = random();
   if (random.below(2) == 0) return what;
   registration document{random(), text_of(random, 0, zone_bytes_max), {}};
   const auto services = random.below(6);
   for (std::uint32_t i = 0; i < services; ++i)
     document.services.push_back({text_of(random, 1, service_name_bytes_max), random(),
-                                 1 + random.below(weight_max),
+                                 1 + random.below(max_weight),
                                  i % 2 == 0 ? method_set() : method_set::of({i, 7, 8}), i % 3 == 1});
-  what.document = shared(std::move(document));
+  what.registration = shared(std::move(document));
   return what;
 }
 
@@ -114,12 +115,13 @@ void check_equal(const packet& a, const packet& b) {
 void check_bounds(const std::vector<update>& updates, std::size_t bytes) {
   CHECK(updates.size() * 88 <= bytes);
   for (const auto& fact : updates) {
-    REQUIRE(fact.who);
-    if (fact.who->name.empty() || fact.who->name.size() > node_name_bytes_max) FAIL("a name out of bounds");
-    if (fact.who->lossy.size() > lossy_max || fact.worker_lag > worker_lag_max)
+    REQUIRE(fact.attributes);
+    if (fact.attributes->name.empty() || fact.attributes->name.size() > node_name_bytes_max)
+      FAIL("a name out of bounds");
+    if (fact.attributes->lossy_peers.size() > max_lossy_peers || fact.worker_lag > max_worker_lag)
       FAIL("a report out of bounds");
     if (fact.state > state::left || fact.mode > mode::draining) FAIL("an unknown state");
-    if (fact.document && !is_sensible(*fact.document)) FAIL("a document out of bounds");
+    if (fact.registration && !is_within_limits(*fact.registration)) FAIL("a document out of bounds");
   }
 }
 
@@ -143,8 +145,8 @@ TEST_CASE("a packet with a name that is none is refused whole") {
   const auto with = [&](const std::string& name, const std::string& zone, const std::string& service) {
     packet what;
     what.updates = {update_of(random), update_of(random)};
-    what.updates[1].who = make_attributes(name, address_of(random));
-    what.updates[1].document = shared({1, zone, {{service, 1, 100}}});
+    what.updates[1].attributes = make_attributes(name, address_of(random));
+    what.updates[1].registration = shared({1, zone, {{service, 1, 100}}});
     return membership::decode_packet(membership::encode(what, ours), ours);
   };
   CHECK(with("cart-1", "eu/west", "shop.Cart"));
@@ -184,7 +186,7 @@ TEST_CASE("another cluster's packets and sync messages are refused by name") {
   const auto foreign = membership::decode_packet(membership::encode(packet{}, theirs), ours);
   REQUIRE_FALSE(foreign);
   CHECK(foreign.error().code == code::permission_denied);
-  CHECK(foreign.error().text.find("another cluster") != std::string::npos);
+  CHECK(foreign.error().message.find("another cluster") != std::string::npos);
   CHECK(membership::decode_sync(membership::encode(sync_message{}, theirs), ours).error().code ==
         code::permission_denied);
 }
@@ -202,7 +204,7 @@ TEST_CASE("a message beyond a bound is refused whole") {
   random_source random(2);
   auto what = packet_of(random);
   what.updates = {update_of(random)};
-  what.updates.front().document = shared({1, "", {{"shop.Cart", 1, 100}}});
+  what.updates.front().registration = shared({1, "", {{"shop.Cart", 1, 100}}});
   REQUIRE(membership::decode_packet(membership::encode(what, ours), ours));
   const auto refused = [&](auto spoil) {
     auto spoiled = what;
@@ -211,17 +213,17 @@ TEST_CASE("a message beyond a bound is refused whole") {
     return !outcome && outcome.error().code == code::invalid_argument;
   };
   const auto named = [&](std::string name, std::vector<node_id> lossy = {}) {
-    return refused([&](update& u) { u.who = make_attributes(name, u.who->address, lossy); });
+    return refused([&](update& u) { u.attributes = make_attributes(name, u.attributes->address, lossy); });
   };
   CHECK(named(""));
   CHECK(named(std::string(65, 'x')));
-  CHECK(named("x", std::vector<node_id>(lossy_max + 1)));
+  CHECK(named("x", std::vector<node_id>(max_lossy_peers + 1)));
   CHECK(named("x", {{5}, {4}}));
   CHECK(named("x", {{5}, {5}}));
   CHECK(refused([](update& u) { u.subject.node = {}; }));
-  CHECK(refused([](update& u) { u.worker_lag = worker_lag_max + 1; }));
+  CHECK(refused([](update& u) { u.worker_lag = max_worker_lag + 1; }));
   const auto offering = [&](std::string zone, std::vector<service_entry> services) {
-    return refused([&](update& u) { u.document = shared({1, zone, services}); });
+    return refused([&](update& u) { u.registration = shared({1, zone, services}); });
   };
   CHECK(offering(std::string(65, 'x'), {}));
   CHECK(offering("", {{"", 1, 1}}));

@@ -19,8 +19,8 @@ struct core_fixture {
 
   static options prompt() {
     options chosen;
-    chosen.suspicion_alpha = 4;  // Lifeguard's, so that the stories' times are round
-    chosen.verdict_wait = 1s;
+    chosen.suspicion_multiplier = 4;  // Lifeguard's, so that the stories' times are round
+    chosen.death_batch_window = 1s;
     chosen.event_interval = 0s;
     return chosen;
   }

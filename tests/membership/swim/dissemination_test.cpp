@@ -23,7 +23,7 @@ update with_document(std::uint64_t node, std::size_t services) {
   what.registration_version = 1;
   registration document{1, "", {}};
   for (std::size_t i = 0; i < services; ++i) document.services.push_back({"shop.Service", i, 100});
-  what.document = std::make_shared<const registration>(std::move(document));
+  what.registration = std::make_shared<const registration>(std::move(document));
   return what;
 }
 
@@ -139,8 +139,8 @@ TEST_CASE("a document too large for any packet is left out, its version stays") 
   std::vector<update> updates;
   news.take(500, {}, updates);
   REQUIRE(updates.size() == 2);
-  CHECK(updates[0].document);
-  CHECK_FALSE(updates[1].document);
+  CHECK(updates[0].registration);
+  CHECK_FALSE(updates[1].registration);
   CHECK(updates[1].registration_version == 1);
 }
 
@@ -155,7 +155,7 @@ TEST_CASE("a document that is still being told survives an update without one") 
   news.take(much, {}, updates);
   REQUIRE(updates.size() == 1);
   CHECK(updates[0].incarnation == 1);
-  CHECK(updates[0].document);
+  CHECK(updates[0].registration);
 }
 
 TEST_CASE("nobody is told that it is alive, nor twice in one packet") {

@@ -54,7 +54,7 @@ TEST_CASE("deaths alone wait while others are about to follow, for a bounded tim
   b.suspect(7, 2);
   b.note(event_kind::died);
   CHECK(b.released().empty());
-  const auto limit = b.now + b.settings.verdict_wait;
+  const auto limit = b.now + b.settings.death_batch_window;
   b.now = limit - 1ms;
   CHECK(b.released().empty());
   b.now = limit;

@@ -12,8 +12,8 @@ namespace {
 
 event joined(std::uint64_t node, std::size_t services) {
   event what{event_kind::joined, {}};
-  what.subject.self = life_of(node);
-  what.subject.document.services.assign(services, {"shop.Cart", 1, 100});
+  what.subject.id = life_of(node);
+  what.subject.registration.services.assign(services, {"shop.Cart", 1, 100});
   return what;
 }
 
@@ -31,8 +31,8 @@ TEST_CASE("events are numbered without gaps, and keep how many services there we
   CHECK(all[0].number == 1);
   CHECK(all[0].at == time_point{} + 1s);
   CHECK(all[0].services == 3);
-  CHECK(all[0].subject.self == life_of(2));
-  CHECK(all[0].subject.document.services.empty());
+  CHECK(all[0].subject.id == life_of(2));
+  CHECK(all[0].subject.registration.services.empty());
   CHECK(all[1].kind == event_kind::died);
   CHECK(all[1].accuser == "node-7");
   CHECK(kept.after(1).size() == 1);

@@ -32,20 +32,20 @@ inline update about(std::uint64_t node, state value = state::alive, std::uint64_
   what.incarnation = incarnation;
   what.state = value;
   what.mode = mode::ready;
-  what.who = make_attributes("node-" + std::to_string(node), address_of(node));
+  what.attributes = make_attributes("node-" + std::to_string(node), address_of(node));
   return what;
 }
 
 inline update accused(std::uint64_t node, state value, std::uint64_t accuser, std::uint64_t incarnation = 0) {
   auto what = about(node, value, incarnation);
-  what.accuser = {accuser};
+  what.reporter = {accuser};
   return what;
 }
 
 /// By one who is not well itself.
 inline update accused_by(std::uint64_t node, state value, std::uint64_t accuser, std::uint8_t health) {
   auto what = accused(node, value, accuser);
-  what.accuser_health = health;
+  what.reporter_health = health;
   return what;
 }
 
@@ -54,14 +54,14 @@ inline update stating(std::uint64_t node, std::uint64_t incarnation, std::uint8_
                       std::vector<node_id> lossy = {}) {
   auto what = about(node, state::alive, incarnation);
   what.worker_lag = worker_lag;
-  what.who = make_attributes(what.who->name, what.who->address, std::move(lossy));
+  what.attributes = make_attributes(what.attributes->name, what.attributes->address, std::move(lossy));
   return what;
 }
 
 inline update offering(std::uint64_t node, std::uint64_t version, const std::string& service) {
   auto what = about(node);
   what.registration_version = version;
-  what.document = std::make_shared<const registration>(registration{version, "", {{service, 1, 100}}});
+  what.registration = std::make_shared<const registration>(registration{version, "", {{service, 1, 100}}});
   return what;
 }
 

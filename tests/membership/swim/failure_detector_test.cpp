@@ -108,7 +108,7 @@ TEST_CASE(
 TEST_CASE("two who say so bury, one is asked about, and one who was heard of a moment ago waits") {
   step_fixture s;
   s.add_up_to(9);
-  s.settings.verdict_wait = 0s;
+  s.settings.death_batch_window = 0s;
   failure_detector judged(s.settings);
   const isolation sound;
   accuse(judged, s, 2, {3, 4, 5, 6});
@@ -122,7 +122,7 @@ TEST_CASE("two who say so bury, one is asked about, and one who was heard of a m
   CHECK(s.seen(7) == state::suspect);
   CHECK(s.seen(8) == state::suspect);
   CHECK(s.counted.deaths == 1);
-  CHECK(s.counted.postponed_verdicts == 1);
+  CHECK(s.counted.deferred_deaths == 1);
   CHECK(s.out.syncs.size() == 1);  // somebody may know more of 7
   std::size_t told = 0;
   for (const auto& ping : sent(s.out, packet_kind::ping))
@@ -131,10 +131,10 @@ TEST_CASE("two who say so bury, one is asked about, and one who was heard of a m
   CHECK(judged.tick(sound, s.at()).empty());
 }
 
-TEST_CASE("an isolated node buries by another's later word, and by its own only after dead_kept_for") {
+TEST_CASE("an isolated node buries by another's later word, and by its own only after reconnect_timeout") {
   step_fixture s;
   s.add_up_to(9);
-  s.settings.verdict_wait = 0s;
+  s.settings.death_batch_window = 0s;
   failure_detector judged(s.settings);
   accuse(judged, s, 2, {1});
   accuse(judged, s, 3, {1});
@@ -146,7 +146,7 @@ TEST_CASE("an isolated node buries by another's later word, and by its own only 
   s.now += bounds_of(s.settings, 9).longest;
   CHECK(judged.tick(cut_off, s.at()) == std::vector<node_id>{{3}});
   CHECK(s.out.syncs.empty());
-  s.now += s.settings.dead_kept_for;
+  s.now += s.settings.reconnect_timeout;
   CHECK(judged.tick(cut_off, s.at()) == std::vector<node_id>{{2}});
 }
 
@@ -240,7 +240,7 @@ TEST_CASE(
   while (s.seen(7) != state::suspect) s.run(100ms, mute);
   s.run(longest + 5s, mute);
   CHECK(s.seen(7) == state::suspect);
-  CHECK(s.node.counted().postponed_verdicts > 0);
+  CHECK(s.node.counted().deferred_deaths > 0);
   s.take();
   s.run(5s, mute);
   int notes = 0;
@@ -300,7 +300,7 @@ TEST_CASE("the second accuser is passed on, however unwell, and a third like it 
     const auto all = sent(s.out, packet_kind::gossip);
     return std::any_of(all.begin(), all.end(), [&](const packet& each) {
       const auto* fact = find(each, 7);
-      return fact != nullptr && fact->accuser == node_id{accuser};
+      return fact != nullptr && fact->reporter == node_id{accuser};
     });
   };
   CHECK(told_by(4));
@@ -315,7 +315,7 @@ TEST_CASE("an accuser who is not well neither shortens a suspicion nor kills") {
   s.gossip(3, {accused_by(2, state::suspect, 3, 5)});
   for (const std::uint64_t accuser : {4, 5, 6, 7})
     s.gossip(accuser, {accused_by(2, state::suspect, accuser, 5)});
-  CHECK(s.node.counted().doubted_accusations == 4);
+  CHECK(s.node.counted().suspicions_untrusted == 4);
   s.run(8s);
   CHECK(s.seen(2) == state::suspect);
   s.gossip(4, {accused_by(2, state::dead, 4, 5)});
@@ -337,8 +337,8 @@ TEST_CASE("an accusation tells how well its accuser was") {
   for (const auto& gossip : sent(s.out, packet_kind::gossip))
     if (const auto* fact = find(gossip, lonely)) {
       told = true;
-      CHECK(fact->accuser == node_id{1});
-      CHECK(fact->accuser_health == 3);  // three helpers said nothing at all
+      CHECK(fact->reporter == node_id{1});
+      CHECK(fact->reporter_health == 3);  // three helpers said nothing at all
     }
   CHECK(told);
 }

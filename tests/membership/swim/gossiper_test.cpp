@@ -20,7 +20,7 @@ TEST_CASE(
   CHECK(tellings_wanted(settings, 99, 0) == 8);
   CHECK(tellings_wanted(settings, 99, .5) == 12);
   CHECK(tellings_wanted(settings, 99, .99) == 16);
-  settings.adapts_to_loss = false;
+  settings.loss_adaptive_probing = false;
   CHECK(tellings_wanted(settings, 99, .99) == 8);
 }
 
@@ -79,7 +79,7 @@ TEST_CASE("an isolated node does not come back with its list of the dead") {
 
 TEST_CASE("gossip keeps to its bytes per interval, whatever there is to tell") {
   auto narrow = core_fixture::prompt();
-  narrow.gossip_bytes_max = 1000;
+  narrow.max_gossip_bytes = 1000;
   core_fixture s(narrow);
   s.meet(40);
   std::vector<update> all;
@@ -100,7 +100,7 @@ TEST_CASE("in a storm each piece of news goes to as many at once as alone, or to
   for (const limit of : {limit{std::size_t{32} << 10, 3}, limit{8192, 1}}) {
     CAPTURE(of.bytes);
     auto wide = core_fixture::prompt();
-    wide.gossip_bytes_max = of.bytes;
+    wide.max_gossip_bytes = of.bytes;
     core_fixture s(wide);
     s.meet(60);
     s.run(10s);

@@ -71,7 +71,7 @@ TEST_CASE("requests without sense, and more than may be open, are counted and ig
   for (std::size_t i = 0; i < indirect_probes::open_max + 5; ++i)
     open.accept(request_for(9, i), address_of(2), s.at());
   CHECK(open.size() == indirect_probes::open_max);
-  CHECK(s.counted.dropped_relays == 5);
+  CHECK(s.counted.dropped_indirect_pings == 5);
   CHECK(s.out.packets.size() == indirect_probes::open_max);
   open.clear();
   CHECK(open.size() == 0);

@@ -133,7 +133,7 @@ TEST_CASE("a node that hardly anybody answers takes itself for isolated, and bur
   s.run(2h, nobody);
   CHECK(s.node.isolated());
   CHECK(s.node.counted().isolations == 1);
-  CHECK(s.node.counted().postponed_verdicts > 0);
+  CHECK(s.node.counted().deferred_deaths > 0);
   CHECK(s.node.counted().deaths == 0);
   CHECK(std::count_if(s.out.notes.begin(), s.out.notes.end(), [](const std::string& note) {
           return note.find("isolated") != std::string::npos;
@@ -175,7 +175,7 @@ TEST_CASE("where few are left, those find out soon that the others are gone, and
   s.run(20s, few);
   CHECK(s.node.counted().isolations >= 1);
   CHECK_FALSE(s.node.isolated());
-  CHECK(s.node.local_health() < s.settings.health_max);
+  CHECK(s.node.local_health() < s.settings.max_local_health_multiplier);
   std::map<state, int> held;
   for (std::uint64_t peer = 2; peer <= 199; ++peer) ++held[s.seen(peer)];
   CHECK(held[state::dead] == 190);
@@ -194,7 +194,7 @@ TEST_CASE("a node whose packets get lost both ways calls the roll, and buries no
     s.meet(others);
     s.run(30s);
     random_source random(3);
-    const auto seldom = [&](std::uint64_t) { return random.unit() < .1; };
+    const auto seldom = [&](std::uint64_t) { return random.uniform() < .1; };
     int calls = 0;
     for (int second = 0; second < 300; ++second) {
       if (s.node.isolated() && second % 10 == 0) s.ping(2);

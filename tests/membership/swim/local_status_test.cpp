@@ -30,7 +30,7 @@ TEST_CASE("a change is told with a new incarnation, the next one a while later, 
   s.now = says.next_deadline();
   CHECK(says.is_due(s.now));
   says.restate({}, s.at());
-  CHECK(s.table.self().worker_lag == worker_lag_max);
+  CHECK(s.table.self().worker_lag == max_worker_lag);
   CHECK(says.next_deadline() == never);
 }
 
@@ -40,7 +40,7 @@ TEST_CASE("whom a node loses packets to it says without an event of its own, and
   s.settings.degraded_observers = 1;
   local_status says(s.now);
   says.restate({{3}}, s.at());
-  CHECK(s.table.self().who->lossy == std::vector<node_id>{{3}});
+  CHECK(s.table.self().who->lossy_peers == std::vector<node_id>{{3}});
   CHECK(s.table.self().who->name == "node-1");
   CHECK(s.known(3).degraded);
   CHECK(s.happenings() == happened{event_kind::changed});  // of node 3

@@ -102,16 +102,16 @@ TEST_CASE("a peer whose pings are lost and rescued is looked at, and named to th
   CHECK(asked_streams[0].who == life_of(lossy));
   CHECK(asked_streams[0].at == address_of(lossy));
   s.node.stream_answered(life_of(lossy), s.now, s.out);
-  CHECK(s.node.counted().stream_rescues == 1);
+  CHECK(s.node.counted().tcp_fallback_acks == 1);
   for (int i = 0; i < 100; ++i) {
     s.run(100ms, others);
     for (const auto& one : s.take().stream_pings) s.node.stream_answered(one.who, s.now, s.out);
   }
   CHECK(s.seen(lossy) == state::alive);
-  CHECK(s.node.self().who->lossy == std::vector<node_id>{{lossy}});
+  CHECK(s.node.self().who->lossy_peers == std::vector<node_id>{{lossy}});
   CHECK(s.node.self().incarnation == 1);
   s.run(60s);
-  CHECK(s.node.self().who->lossy.empty());
+  CHECK(s.node.self().who->lossy_peers.empty());
   CHECK(s.node.self().incarnation == 2);
 }
 
@@ -147,6 +147,6 @@ TEST_CASE("a node that loses packets to many blames itself, and names nobody") {
     s.run(100ms, [](std::uint64_t peer) { return peer % 2 == 0; });
     for (const auto& one : s.take().stream_pings) s.node.stream_answered(one.who, s.now, s.out);
   }
-  CHECK(s.node.self().who->lossy.empty());
+  CHECK(s.node.self().who->lossy_peers.empty());
   CHECK(s.node.counted().suspicions == 0);
 }

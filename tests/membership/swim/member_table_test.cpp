@@ -38,9 +38,9 @@ TEST_CASE("accusations are kept of suspects and the dead, the time of a state wh
   CHECK(s.table.accused_by({3}) == std::vector<node_id>{{2}});
   CHECK(s.known(2).since == s.now);
   CHECK(s.known(3).since == before);
-  CHECK(s.table.describe(s.known(2), carry::version_only).accuser == node_id{3});
-  CHECK(s.table.describe(s.known(2), carry::version_only).accuser_health == 4);
-  CHECK(s.table.whole(s.known(2)).accuser == node_id{3});
+  CHECK(s.table.describe(s.known(2), carry::version_only).reporter == node_id{3});
+  CHECK(s.table.describe(s.known(2), carry::version_only).reporter_health == 4);
+  CHECK(s.table.whole(s.known(2)).reporter == node_id{3});
   const auto since = s.now;
   s.now += 1s;
   s.table.set_state(s.known(2), state::suspect, {{1}}, s.random, s.now);
@@ -84,7 +84,7 @@ TEST_CASE("as many observers as are wanted make somebody degraded, which of the 
   CHECK(s.known(3).degraded);
   CHECK(s.known(4).degraded);
   CHECK(s.table.is_degraded({77}, 2));
-  CHECK(s.table.whole(s.known(3)).observers == std::vector<node_id>{{1}, {2}});
+  CHECK(s.table.whole(s.known(3)).loss_reporters == std::vector<node_id>{{1}, {2}});
   CHECK(s.table.report_losses({1}, {{3}, {4}, {77}}, {}, 2) == std::vector<node_id>{{3}});
   CHECK_FALSE(s.known(3).degraded);
   CHECK(s.table.report_losses({1}, {}, {{3}}, 0).empty());  // switched off
@@ -114,7 +114,7 @@ TEST_CASE("three live observers make a peer degraded, and whoever comes later se
   s.gossip(4, {stating(4, 1, 0, {{7}, {99}})});
   CHECK(kinds(s.take()) == happened{event_kind::changed});
   CHECK(s.node.find({7})->degraded);
-  CHECK(s.node.find({7})->observers == std::vector<node_id>{{2}, {3}, {4}});
+  CHECK(s.node.find({7})->loss_reporters == std::vector<node_id>{{2}, {3}, {4}});
   CHECK_FALSE(s.node.find({8})->degraded);
   core_fixture late;
   late.meet(2);

@@ -48,14 +48,14 @@ TEST_CASE("an observer sees what it is told, and hears each time who is not as b
   one.hear({offering(2, 1, "shop.Cart"), about(3)});
   CHECK(one.seen.made());
   CHECK(one.changed.size() == 2);
-  CHECK(one.of(2).document.services.size() == 1);
-  CHECK(one.of(2).since == one.now);
+  CHECK(one.of(2).registration.services.size() == 1);
+  CHECK(one.of(2).state_since == one.now);
   one.now += 1s;
   one.hear({about(2), about(3, state::suspect)});
   REQUIRE(one.changed.size() == 1);
-  CHECK(one.changed[0].self == life_of(3));
+  CHECK(one.changed[0].id == life_of(3));
   CHECK(one.of(3).state == state::suspect);
-  CHECK(one.of(3).since == one.now);
+  CHECK(one.of(3).state_since == one.now);
 }
 
 TEST_CASE("an observer believes the newer, and a new life starts anew") {
@@ -66,27 +66,27 @@ TEST_CASE("an observer believes the newer, and a new life starts anew") {
   one.hear({next});
   CHECK(one.of(2).incarnation == 5);
   CHECK(one.of(2).mode == mode::draining);
-  CHECK(one.of(2).document.version == 3);
+  CHECK(one.of(2).registration.version == 3);
   one.hear({about(2, state::dead, 4), offering(2, 2, "old.Cart")});
   CHECK(one.changed.empty());
   CHECK(one.of(2).state == state::alive);
-  CHECK(one.of(2).document.version == 3);
+  CHECK(one.of(2).registration.version == 3);
   one.hear({about(2, state::alive, 0, 11)});
-  CHECK(one.of(2).self == life_of(2, 11));
-  CHECK(one.of(2).document.version == 0);
+  CHECK(one.of(2).id == life_of(2, 11));
+  CHECK(one.of(2).registration.version == 0);
   CHECK(one.of(2).incarnation == 0);
 }
 
 TEST_CASE("a suspect that is not named any more was not at fault") {
   observer one;
   one.hear({about(2), accused(3, state::suspect, 2)});
-  CHECK(one.of(3).accuser == node_id{2});
+  CHECK(one.of(3).reporter == node_id{2});
   one.hear({accused(3, state::suspect, 2)});
   CHECK(one.changed.empty());
   one.hear({});
   REQUIRE(one.changed.size() == 1);
   CHECK(one.of(3).state == state::alive);
-  CHECK(one.of(3).accuser == node_id{});
+  CHECK(one.of(3).reporter == node_id{});
 }
 
 TEST_CASE("an observer takes tombstones of whom it knows, in the life that it knows") {

@@ -15,19 +15,20 @@ TEST_CASE("the options' defaults and presets are within their bounds, and an err
   CHECK(options{}.validate());
   CHECK(options::local().validate());
   options wrong;
-  wrong.probe_timeout_max = 900ms;
+  wrong.max_probe_timeout = 900ms;
   REQUIRE_FALSE(wrong.validate());
-  CHECK(wrong.validate().error().text.find("probe_timeout_max is 900 ms") != std::string::npos);
+  CHECK(wrong.validate().error().message.find("max_probe_timeout is 900 ms") != std::string::npos);
   for (const auto spoil : std::vector<void (*)(options&)>{
-           [](options& o) { o.probe_period = 1ms; }, [](options& o) { o.probe_timeout_min = 600ms; },
-           [](options& o) { o.indirect_probes = 17; }, [](options& o) { o.suspicion_alpha = 0; },
-           [](options& o) { o.suspicion_beta = 0; }, [](options& o) { o.gossip_interval = 0ms; },
-           [](options& o) { o.gossip_fanout = 0; }, [](options& o) { o.retransmit_multiplier = 0; },
-           [](options& o) { o.packet_bytes_max = 100; }, [](options& o) { o.exchange_period = 0s; },
-           [](options& o) { o.join_retry = 0s; }, [](options& o) { o.leave_fanout = 0; },
-           [](options& o) { o.members_max = 1; }, [](options& o) { o.graves_max = 1; },
-           [](options& o) { o.registration_bytes_max = 1; }, [](options& o) { o.dead_kept_for = 0s; },
-           [](options& o) { o.health_max = -1; }}) {
+           [](options& o) { o.probe_interval = 1ms; }, [](options& o) { o.min_probe_timeout = 600ms; },
+           [](options& o) { o.indirect_probes = 17; }, [](options& o) { o.suspicion_multiplier = 0; },
+           [](options& o) { o.suspicion_max_timeout_multiplier = 0; },
+           [](options& o) { o.gossip_interval = 0ms; }, [](options& o) { o.gossip_fanout = 0; },
+           [](options& o) { o.retransmit_multiplier = 0; }, [](options& o) { o.max_packet_bytes = 100; },
+           [](options& o) { o.push_pull_interval = 0s; }, [](options& o) { o.join_retry_interval = 0s; },
+           [](options& o) { o.leave_fanout = 0; }, [](options& o) { o.max_members = 1; },
+           [](options& o) { o.max_tombstones = 1; }, [](options& o) { o.max_registration_bytes = 1; },
+           [](options& o) { o.reconnect_timeout = 0s; },
+           [](options& o) { o.max_local_health_multiplier = -1; }}) {
     options spoiled;
     spoil(spoiled);
     CHECK_FALSE(spoiled.validate());

@@ -36,7 +36,7 @@ TEST_CASE("a watched peer is lossy when enough of its last pings were lost, unti
   for (std::uint64_t node = 1; node < 100; ++node) meter.watch({node}, start);
   for (int round = 0; round < 4; ++round)
     for (std::uint64_t node = 1; node < 100; ++node) meter.note({node}, false, 0);
-  CHECK(meter.lossy().size() == lossy_max);
+  CHECK(meter.lossy().size() == max_lossy_peers);
 }
 
 TEST_CASE(

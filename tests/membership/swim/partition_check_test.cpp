@@ -101,7 +101,8 @@ TEST_CASE("the silent are gone if those who answer do so at once and again, and 
   for (const std::uint64_t others : {6, 9, 19, 99, 999})
     for (const double answered : {.05, .1, .2, .5, .8})
       for (int k = 0; k < 20; ++k)
-        wrong += called(others, [&](auto, int) { return random.unit() < answered; }).is_conclusive() ? 1 : 0;
+        wrong +=
+            called(others, [&](auto, int) { return random.uniform() < answered; }).is_conclusive() ? 1 : 0;
   CHECK(wrong <= 5);  // of 500 calls
   // A cut that ended amid the call, and one that began.
   CHECK_FALSE(called(1000, [](auto, int round) { return round == 2; }).is_conclusive());

@@ -106,7 +106,7 @@ TEST_CASE("a target is rescued by a helper's ack, by a stream, and by whatever i
     const auto ping = begin(one, s);
     CHECK_FALSE(one.stream_answered({ping.target.node, {9}}, s.at()));
     CHECK(one.stream_answered(ping.target, s.at())->how == answer::rescued);
-    CHECK(s.counted.stream_rescues == 1);
+    CHECK(s.counted.tcp_fallback_acks == 1);
   }
   SUBCASE("a call was answered") {
     const auto ping = begin(one, s);
@@ -122,9 +122,9 @@ TEST_CASE("a node that is not well probes less often, and waits longer") {
   s.health.adjust(2);
   prober one(s.now);
   (void)begin(one, s);
-  CHECK(one.next_deadline() == s.now + 3 * s.settings.probe_timeout_max);
+  CHECK(one.next_deadline() == s.now + 3 * s.settings.max_probe_timeout);
   one.abandon();
-  CHECK(one.next_deadline() == s.now + 3 * s.settings.probe_period);
+  CHECK(one.next_deadline() == s.now + 3 * s.settings.probe_interval);
   one.begin_by(s.now + 1s);
   CHECK(one.next_deadline() == s.now + 1s);
 }

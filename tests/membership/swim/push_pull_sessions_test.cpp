@@ -16,7 +16,7 @@ using namespace troupe::membership;
 
 TEST_CASE("as many syncs are served as may be, who leaves gives a place back, and two are never too busy") {
   step_fixture s;
-  s.settings.syncs_served_max = 1;
+  s.settings.max_concurrent_syncs = 1;
   s.add_up_to(9);
   push_pull_sessions desk(s.settings, s.now);
   auto first = push_pull_sessions::serve(s.table, s.settings);
@@ -28,7 +28,7 @@ TEST_CASE("as many syncs are served as may be, who leaves gives a place back, an
   CHECK((*busy)->kind == sync_kind::busy);
   CHECK((*busy)->others.size() == 3);
   CHECK(second.refused());
-  CHECK(s.counted.refused_syncs == 1);
+  CHECK(s.counted.rejected_syncs == 1);
   CHECK(desk.end(first));
   CHECK(desk.end(first));  // the place is given back once
   auto third = push_pull_sessions::serve(s.table, s.settings);
@@ -37,7 +37,7 @@ TEST_CASE("as many syncs are served as may be, who leaves gives a place back, an
   CHECK_FALSE(desk.admit(fourth, s.at()));
 
   step_fixture two;
-  two.settings.syncs_served_max = 1;
+  two.settings.max_concurrent_syncs = 1;
   two.add(2);
   push_pull_sessions lonely(two.settings, two.now);
   for (int i = 0; i < 5; ++i) {
@@ -99,8 +99,8 @@ TEST_CASE("who is alive there and dead or forgotten here in the same life is to 
   const auto note = push_pull_sessions::contradiction_of(offering(2, 1, "shop.Cart"), s.at());
   REQUIRE(note);
   CHECK(note->state == state::dead);
-  CHECK(note->accuser == node_id{1});
-  CHECK_FALSE(note->document);
+  CHECK(note->reporter == node_id{1});
+  CHECK_FALSE(note->registration);
   CHECK(push_pull_sessions::contradiction_of(about(7), s.at())->incarnation == 4);
   CHECK_FALSE(push_pull_sessions::contradiction_of(about(3), s.at()));
   CHECK_FALSE(push_pull_sessions::contradiction_of(about(2, state::alive, 0, 11), s.at()));  // another life
@@ -115,7 +115,7 @@ namespace {
 update serving(std::uint64_t node, std::uint64_t version) {
   auto what = about(node);
   what.registration_version = version;
-  what.document = std::make_shared<const registration>(
+  what.registration = std::make_shared<const registration>(
       registration{version, "zone-a", {{"shop.Cart", 1, 100}, {"shop.Payment", 2, 100}}});
   return what;
 }
@@ -231,14 +231,14 @@ TEST_CASE("a joiner has the whole view after one round trip, and is known") {
   CHECK(said[1].facts.size() == 1000);
   CHECK(joiner.brain.joined());
   CHECK(joiner.brain.members().size() == 1001);
-  CHECK(joiner.brain.find({77})->document.services.size() == 2);
+  CHECK(joiner.brain.find({77})->registration.services.size() == 2);
   CHECK(seed.knows(5000));
   CHECK(talk(joiner, seed).size() == 2);
 }
 
 TEST_CASE("half of the places are left for nodes, however many programs look on") {
   options chosen;
-  chosen.syncs_served_max = 4;
+  chosen.max_concurrent_syncs = 4;
   neighbour seed(1, chosen), joiner(5001);
   seed.learn_range(2, 50);
   std::vector<sync_session> held;
@@ -259,7 +259,7 @@ TEST_CASE("half of the places are left for nodes, however many programs look on"
 
 TEST_CASE("one client cannot take all of the clients' sync slots") {
   options chosen;
-  chosen.syncs_served_max = 4;
+  chosen.max_concurrent_syncs = 4;
   neighbour seed(1, chosen), client(5001);
   seed.learn_range(2, 50);
   std::vector<sync_session> held;
@@ -279,7 +279,7 @@ TEST_CASE("one client cannot take all of the clients' sync slots") {
 
 TEST_CASE("a seed that is busy names others, and the joiner asks one of them at once, a few times") {
   options chosen;
-  chosen.syncs_served_max = 1;
+  chosen.max_concurrent_syncs = 1;
   neighbour seed(1, chosen), first(5000), joiner(5001);
   seed.learn_range(2, 50);
   const time_point now{};
@@ -298,7 +298,7 @@ TEST_CASE("a seed that is busy names others, and the joiner asks one of them at 
   CHECK(joiner.out.syncs.size() == 3);
   for (const auto& other : joiner.out.syncs) CHECK(other != address_of(1));
   CHECK_FALSE(joiner.brain.joined());
-  CHECK(seed.brain.counted().refused_syncs == 5);
+  CHECK(seed.brain.counted().rejected_syncs == 5);
   seed.brain.end_sync(held);
   CHECK(talk(joiner, seed)[1].kind == sync_kind::turn);
 }
@@ -319,19 +319,19 @@ TEST_CASE("the bytes that a seed tells per second are bounded; what is small is 
   }
   CHECK(served >= 8);
   CHECK(bytes < 40 * chosen.sync_bytes_per_second);
-  CHECK(seed.brain.counted().refused_syncs == 300 - static_cast<std::uint64_t>(served));
+  CHECK(seed.brain.counted().rejected_syncs == 300 - static_cast<std::uint64_t>(served));
 }
 
 TEST_CASE("two halves that hold each other dead warn the owners, a bounded number a sync") {
   options trusting;  // nobody answers here, and many are accused at once
   trusting.isolation_percent = 0;
-  trusting.accusations_max = 0;
+  trusting.max_suspicions_per_reporter = 0;
   neighbour left(1, trusting), right(2, trusting);
   std::vector<update> of_left, of_right;
   for (std::uint64_t node = 10; node < 410; ++node) {
     const bool here = node < 210;
     auto dead = about(node, state::dead);
-    dead.accuser = {here ? 2u : 1u};
+    dead.reporter = {here ? 2u : 1u};
     of_left.push_back(about(node));
     of_right.push_back(about(node));
     // Dead after a suspicion that nobody refuted.
@@ -362,7 +362,7 @@ TEST_CASE("two halves that hold each other dead warn the owners, a bounded numbe
 
 TEST_CASE("who is forgotten here and alive there is told there as gone, without being brought back here") {
   options brief;
-  brief.dead_kept_for = 1s;
+  brief.reconnect_timeout = 1s;
   neighbour one(1, brief), sleeper(2);
   for (auto* each : {&one, &sleeper}) each->learn_range(10, 60);
   one.learn({about(10, state::left)});
@@ -407,7 +407,7 @@ TEST_CASE("a node that asks itself has joined; one that has left sends others el
 
 TEST_CASE("a session that is cut or refused leaves nothing behind, and the next mismatch asks again") {
   options chosen;
-  chosen.syncs_served_max = 1;
+  chosen.max_concurrent_syncs = 1;
   neighbour seed(1, chosen), one(2);
   seed.learn_range(3, 60);
   const time_point now{};
@@ -426,5 +426,5 @@ TEST_CASE("a session that is cut or refused leaves nothing behind, and the next 
   auto served = seed.brain.serve_sync();
   CHECK_FALSE(seed.brain.receive_sync(served, nonsense, now, seed.out));
   seed.brain.end_sync(served);
-  CHECK(seed.brain.counted().broken_syncs == 1);
+  CHECK(seed.brain.counted().malformed_syncs == 1);
 }

@@ -37,9 +37,10 @@ TEST_CASE("whoever has been gone for longest makes room, and nobody who came bac
 }
 
 TEST_CASE(
-    "who left is forgotten after five minutes, the dead after dead_kept_for, looked at every ten seconds") {
+    "who left is forgotten after five minutes, the dead after reconnect_timeout, looked at every ten "
+    "seconds") {
   step_fixture s;
-  s.settings.dead_kept_for = 1h;
+  s.settings.reconnect_timeout = 1h;
   s.add_up_to(4);
   depart(s, 2, state::left);
   depart(s, 3, state::dead);
@@ -78,7 +79,7 @@ TEST_CASE("who left stays so in that life, and no later than minutes is forgotte
 
 TEST_CASE("the dead are forgotten after their time and do not rise by old news") {
   options brief;
-  brief.dead_kept_for = 30s;
+  brief.reconnect_timeout = 30s;
   core_fixture s(brief);
   s.meet(6);
   s.gossip(3, {accused(2, state::suspect, 3)});
@@ -93,7 +94,7 @@ TEST_CASE("the dead are forgotten after their time and do not rise by old news")
 
 TEST_CASE("beyond the most members a joiner is counted, noted once, and not seen; the dead make room") {
   auto small = core_fixture::prompt();
-  small.members_max = 4;
+  small.max_members = 4;
   core_fixture s(small);
   s.meet(4);
   s.gossip(2, {about(5), about(6)});

@@ -95,7 +95,7 @@ TEST_CASE("a seed is tried by a lonely node, and by others only if no live membe
 
 TEST_CASE("where healing is off nobody is tried") {
   step_fixture s;
-  s.settings.healing = false;
+  s.settings.partition_healing = false;
   s.table.set_state(s.add(2), state::dead, {{1}}, s.random, s.now);
   seeds all(s.now);
   all.heal(true, s.at());

@@ -51,7 +51,7 @@ TEST_CASE(
   listener s;
   s.add_up_to(3);
   auto later = about(1, state::alive, 0, 11);
-  later.who = make_attributes("node-1", address_of(50));
+  later.attributes = make_attributes("node-1", address_of(50));
   const auto superseded = s.hear(later);
   CHECK(superseded.end == lesson::ending::superseded);
   CHECK(superseded.successor == address_of(50));
@@ -181,8 +181,8 @@ TEST_CASE("a restart supersedes the old life at once, whatever was held of it") 
     s.take();
     s.gossip(3, {about(2, state::alive, 0, 11)});
     CHECK(kinds(s.out) == happened{event_kind::joined});
-    CHECK(s.node.find({2})->self == life_of(2, 11));
-    CHECK(s.node.find({2})->document.version == 0);
+    CHECK(s.node.find({2})->id == life_of(2, 11));
+    CHECK(s.node.find({2})->registration.version == 0);
     CHECK(s.seen(2) == state::alive);
     s.take();
     s.gossip(3, {about(2, state::dead, 9, 10), offering(2, 9, "old.Service")});
@@ -224,28 +224,28 @@ TEST_CASE("a document's higher version replaces the lower, never the other way")
   CHECK(kinds(s.take()) == happened{event_kind::changed});
   s.gossip(2, {offering(2, 1, "old.Cart"), offering(2, 2, "other.Cart")});
   CHECK(s.out.events.empty());
-  CHECK(s.node.find({2})->document.services[0].name == "shop.Cart");
+  CHECK(s.node.find({2})->registration.services[0].name == "shop.Cart");
   s.gossip(2, {offering(2, 3, "new.Cart")});
-  CHECK(s.node.find({2})->document.version == 3);
+  CHECK(s.node.find({2})->registration.version == 3);
 }
 
 TEST_CASE("updates beyond their bounds change nothing") {
   core_fixture s;
   s.meet(3);
   auto nameless = about(7);
-  nameless.who = make_attributes("", address_of(7));
+  nameless.attributes = make_attributes("", address_of(7));
   auto nowhere = about(7);
-  nowhere.who = make_attributes("node-7", {});
+  nowhere.attributes = make_attributes("node-7", {});
   auto endless = about(2, state::alive, std::uint64_t{1} << 60);
   auto ageless = about(7, state::alive, 0, 0);
   auto heavy = offering(7, 1, "x");
-  heavy.document = std::make_shared<const registration>(registration{1, "", {{"x", 1, 0}}});
+  heavy.registration = std::make_shared<const registration>(registration{1, "", {{"x", 1, 0}}});
   auto bodiless = about(7);
-  bodiless.who.reset();
+  bodiless.attributes.reset();
   auto lagging = about(7);
-  lagging.worker_lag = worker_lag_max + 1;
+  lagging.worker_lag = max_worker_lag + 1;
   auto unsorted = about(7);
-  unsorted.who = make_attributes("node-7", address_of(7), {{5}, {4}});
+  unsorted.attributes = make_attributes("node-7", address_of(7), {{5}, {4}});
   s.gossip(2, {nameless, nowhere, endless, ageless, heavy, bodiless, lagging, unsorted});
   CHECK(s.node.counted().ignored_updates == 8);
   CHECK(s.node.members().size() == 3);

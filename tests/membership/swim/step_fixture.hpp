@@ -25,10 +25,10 @@ struct step_fixture {
   options settings;
   random_source random{42};
   time_point now = time_point{} + 1h;
-  member_table table{life_of(1), settings.graves_max};
+  member_table table{life_of(1), settings.max_tombstones};
   membership::reap_queue gone{now};
   probe_history reached;
-  local_health health{settings.health_max};
+  local_health health{settings.max_local_health_multiplier};
   gossiper gossip{settings, now};
   sync_schedule syncs{now + 1h, now};
   event_batch events{settings, now};

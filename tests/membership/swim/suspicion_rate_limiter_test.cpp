@@ -28,7 +28,7 @@ TEST_CASE("one accuser raises only so many suspicions in a period") {
   std::vector<update> all;
   for (std::uint64_t peer = 5; peer <= 24; ++peer) all.push_back(accused(peer, state::suspect, 3));
   s.gossip(3, all);
-  CHECK(s.node.counted().limited_accusations == 12);
+  CHECK(s.node.counted().suspicions_rate_limited == 12);
   CHECK(s.seen(12) == state::suspect);
   CHECK(s.seen(13) == state::alive);
   s.gossip(4, {accused(13, state::suspect, 4)});

@@ -12,7 +12,7 @@ namespace {
 
 options lifeguard() {
   options its;
-  its.suspicion_alpha = 4;
+  its.suspicion_multiplier = 4;
   return its;
 }
 

@@ -46,7 +46,7 @@ TEST_CASE("suspects, the dead, and earlier lives hear first what is believed of 
   CHECK(gossip.receiver == life_of(2));
   CHECK(gossip.updates[0].state == state::suspect);
   CHECK(gossip.updates[1].subject == life_of(5));
-  s.settings.buddies = false;
+  s.settings.notify_suspect_first = false;
   CHECK_FALSE(at.needs_note(life_of(2)));
   CHECK(at.needs_note(life_of(3)));
 }

@@ -72,13 +72,13 @@ TEST_CASE("a silent peer is probed, asked after, suspected, and then dead") {
   s.run(500ms, mute);
   CHECK(s.seen(silent) == state::suspect);
   CHECK(kinds(s.out) == happened{event_kind::suspected});
-  CHECK(s.out.events[0].subject.accuser == node_id{1});
+  CHECK(s.out.events[0].subject.reporter == node_id{1});
   const auto told = sent(s.take(), packet_kind::gossip);
   REQUIRE(told.size() == 3);
   for (const auto& gossip : told) CHECK(find(gossip, silent)->state == state::suspect);
   const auto longest = bounds_of(s.settings, 6).longest;
   auto other = accused(silent, state::suspect, silent == 3 ? 4 : 3);
-  other.accuser_health = 8;  // its word shortens nothing
+  other.reporter_health = 8;  // its word shortens nothing
   s.gossip(silent == 3 ? 4 : 3, {other});
   s.run(begun + 1s + longest - 200ms - s.now, mute);
   CHECK(s.seen(silent) == state::suspect);
@@ -98,7 +98,7 @@ TEST_CASE("a node whose clock was set back outlives its earlier life") {
     core_fixture s;
     s.meet(3);
     auto past = about(1, state::alive, 3, 11);
-    past.who = s.node.self().who;
+    past.attributes = s.node.self().who;
     s.gossip(2, {past});
     CHECK(s.out.end.empty());
     REQUIRE(s.out.renewed);
@@ -141,7 +141,7 @@ TEST_CASE("of two processes with one name the later wins, and the earlier is tol
     core_fixture s;
     s.meet(3);
     auto later = about(1, state::alive, 0, 11);
-    later.who = make_attributes("node-1", address_of(50));
+    later.attributes = make_attributes("node-1", address_of(50));
     s.gossip(2, {later});
     CHECK(kinds(s.out) == happened{event_kind::left});
     CHECK(s.out.end.find("another process has started under the name 'node-1'") == 0);
@@ -187,7 +187,7 @@ TEST_CASE("publishing raises the version and tells at once; the same again does 
   CHECK(s.node.self().document_version() == 1);
   const auto told = sent(s.out, packet_kind::gossip);
   REQUIRE(told.size() == 3);
-  CHECK(find(told[0], 1)->document->zone == "east");
+  CHECK(find(told[0], 1)->registration->zone == "east");
   s.take();
   s.node.publish({{"shop.Cart", 1, 100}}, "east", s.now, s.out);
   CHECK(s.out.events.empty());
@@ -232,7 +232,7 @@ TEST_CASE(
   REQUIRE(find(told, 3));
   CHECK(find(told, 3)->state == state::left);
   CHECK(find(told, 4)->incarnation == 1);
-  CHECK(size_bound(told) <= s.settings.packet_bytes_max);
+  CHECK(size_bound(told) <= s.settings.max_packet_bytes);
   CHECK(sent(s.out, packet_kind::gossip).empty());
   int times = 1;
   while (!answer(s.digest() + 1).updates.empty() && times < 100) ++times;

@@ -23,7 +23,7 @@ TEST_CASE(
   due.request(address_of(3), s.at());
   due.request(address_of(4), s.at());
   CHECK(s.take().syncs.size() == 1);
-  CHECK(due.next_deadline() == s.now + s.settings.probe_period);
+  CHECK(due.next_deadline() == s.now + s.settings.probe_interval);
   CHECK(due.next_periodic() == s.now + 1h);
   s.now = due.next_deadline();
   due.tick(s.at());
@@ -97,7 +97,7 @@ TEST_CASE("a document that is announced but not carried is fetched from the tell
 
 TEST_CASE("five pings or acks in a row with another digest start an exchange, an equal one forgives") {
   auto quiet = core_fixture::prompt();
-  quiet.exchange_period = 1h;
+  quiet.push_pull_interval = 1h;
   core_fixture s(quiet);
   s.meet(2);
   s.run(5s);  // what there was to tell is told, the looks after joining are over

@@ -19,7 +19,7 @@ using namespace troupe::membership;
 
 namespace {
 
-constexpr std::size_t members_max = 20'000;
+constexpr std::size_t max_members = 20'000;
 
 std::shared_ptr<const registration> offer_of(std::uint64_t version) {
   return std::make_shared<const registration>(
@@ -29,7 +29,7 @@ std::shared_ptr<const registration> offer_of(std::uint64_t version) {
 update offering(std::uint64_t node, std::uint64_t version) {
   auto what = about(node);
   what.registration_version = version;
-  what.document = offer_of(version);
+  what.registration = offer_of(version);
   return what;
 }
 
@@ -58,13 +58,13 @@ class place final : public sync_view {
     auto& known = found->second;
     sums_.remove(*find(who));
     const bool new_life = known.subject != news.subject;
-    auto document = new_life ? nullptr : known.document;
-    if (news.document && news.subject.epoch >= known.subject.epoch &&
-        (!document || document->version < news.document->version))
-      document = news.document;
+    auto document = new_life ? nullptr : known.registration;
+    if (news.registration && news.subject.epoch >= known.subject.epoch &&
+        (!document || document->version < news.registration->version))
+      document = news.registration;
     if (supersedes(stands, {known.subject.epoch, known.incarnation, known.state})) known = news;
-    if (known.subject == news.subject) known.document = document;
-    known.registration_version = known.document ? known.document->version : 0;
+    if (known.subject == news.subject) known.registration = document;
+    known.registration_version = known.registration ? known.registration->version : 0;
     sums_.add(*find(who));
   }
   void bury(const sync_digest& gone) {
@@ -84,7 +84,7 @@ class place final : public sync_view {
     const auto found = members.find(who);
     if (found == members.end()) return std::nullopt;
     const auto& known = found->second;
-    return sync_digest{known.subject, known.incarnation, known.document ? known.document->version : 0,
+    return sync_digest{known.subject, known.incarnation, known.registration ? known.registration->version : 0,
                        known.state};
   }
   void each(const std::function<void(const sync_digest&)>& visit) const override {
@@ -96,7 +96,7 @@ class place final : public sync_view {
   }
   update fact_of(node_id who, with_document wanted) const override {
     auto fact = members.at(who);
-    if (wanted == with_document::no || !is_live(fact.state)) fact.document = nullptr;
+    if (wanted == with_document::no || !is_live(fact.state)) fact.registration = nullptr;
     return fact;
   }
 
@@ -111,8 +111,8 @@ struct transcript {
 /// One whole sync. A message that is refused fails the test.
 transcript sync(place& initiator, place& responder) {
   using side = sync_session::side;
-  sync_session mine(side::initiator, initiator.self, {}, members_max);
-  sync_session other(side::responder, responder.self, {}, members_max);
+  sync_session mine(side::initiator, initiator.self, {}, max_members);
+  sync_session other(side::responder, responder.self, {}, max_members);
   transcript so_far;
   std::optional<sync_message> under_way = mine.open(initiator);
   for (bool arrives = true; under_way; arrives = !arrives) {
@@ -124,7 +124,7 @@ transcript sync(place& initiator, place& responder) {
     REQUIRE(size_bound(*under_way) <= sync_message_bytes_max);
     REQUIRE(so_far.messages < 10'000);
     const auto admitted = session.admit(*under_way);
-    REQUIRE_MESSAGE(admitted, admitted.error().text);
+    REQUIRE_MESSAGE(admitted, admitted.error().message);
     for (const auto& fact : under_way->facts) view.learn(fact);
     for (const auto& stone : under_way->tombstones) view.bury(stone);
     auto outcome = session.answer(*under_way, view);
@@ -146,7 +146,7 @@ void check_agreement(const place& one, const place& other) {
       if (!is_live(known.state)) continue;
       const auto here = one.find(who), there = other.find(who);
       const bool same = here && there && settled_hash(*here) == settled_hash(*there) &&
-                        one.members.at(who).who->name == other.members.at(who).who->name;
+                        one.members.at(who).attributes->name == other.members.at(who).attributes->name;
       differing += same ? 0 : 1;
     }
   CHECK(differing == 0);
@@ -247,7 +247,7 @@ TEST_CASE("whatever is out of turn or out of bounds is refused by name, and ends
     if (side == sync_session::side::initiator) (void)session.open(mine);
     for (const auto& each : heard) {
       const auto admitted = session.admit(each);
-      if (!admitted) return admitted.error().text;
+      if (!admitted) return admitted.error().message;
       (void)session.answer(each, mine);
     }
     return std::string("nothing");
@@ -277,7 +277,7 @@ TEST_CASE("whatever is out of turn or out of bounds is refused by name, and ends
   CHECK(says(asked([](auto& it) { it.covered_level = 99; }), "digests of ranges"));
   CHECK(says(asked([](auto& it) { it.digests.resize(1); }), "a digest of nobody"));
   CHECK(says(asked([](auto& it) { it.from = {{5}, {}}; }), "nobody"));
-  CHECK(says(asked([](auto& it) { it.wants.resize(101); }), "membership.members_max"));
+  CHECK(says(asked([](auto& it) { it.wants.resize(101); }), "membership.max_members"));
   CHECK(says(asked([](auto& it) { it.facts.resize(101); }), "more than 100 facts"));
   CHECK(says(told([](auto& it) { it.kind = sync_kind::open; }), "wrong point"));
   CHECK(says(told([](auto& it) { it.kind = sync_kind::pong; }), "wrong point"));

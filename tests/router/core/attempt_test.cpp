@@ -24,7 +24,7 @@ struct attempt_fixture : parts_fixture {
     call.id = {1 << 24 | 1};
     call.spec = spec();
   }
-  auto pick(balancing::request::again tried = balancing::request::again::no) {
+  auto pick(balancing::pick_args::reuse_policy tried = balancing::pick_args::reuse_policy::no) {
     return pick_replica(call, tried, echo_state(), random, now);
   }
   std::size_t begin() { return begin_attempt(call, *pick(), echo_state(), now); }
@@ -42,7 +42,7 @@ TEST_CASE("a replica that the call has tried is picked again as a last resort on
   CHECK(it.call.records[0].node != it.call.records[2].node);
   CHECK(it.call.records[1].node != it.call.records[2].node);
   CHECK_FALSE(it.pick());
-  CHECK(it.pick(balancing::request::again::last_resort));
+  CHECK(it.pick(balancing::pick_args::reuse_policy::last_resort));
 }
 
 TEST_CASE("where the call bounced, nothing was tried; nor where the replica is another one by now") {
@@ -51,7 +51,7 @@ TEST_CASE("where the call bounced, nothing was tried; nor where the replica is a
   CHECK_FALSE(it.pick());
   SUBCASE("bounced") {
     it.end(attempt, balancing::outcome::bounced);
-    it.call.records[attempt].fate = retry::attempt_outcome::bounced;
+    it.call.records[attempt].outcome = retry::attempt_outcome::redirected;
     CHECK(it.pick());
   }
   SUBCASE("another life") {
@@ -82,9 +82,10 @@ TEST_CASE("refusals for overload are held against the service, but not those of 
     attempt_fixture it;
     for (int i = 0; i < 50; ++i) {
       it.renew();
-      if (pinned) it.call.spec.only = node_number(1);
+      if (pinned) it.call.spec.pinned_node = node_number(1);
       const auto attempt = it.begin();
-      const answer said{retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr};
+      const attempt_response said{retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded",
+                                  nullptr};
       note_overload(it.call, attempt, said, it.echo_state(), it.now);
       it.end(attempt, outcome_of(said));
     }
@@ -95,21 +96,21 @@ TEST_CASE("refusals for overload are held against the service, but not those of 
 
 TEST_CASE("replicas that refuse for overload, or say that requests wait, are hot for the hedges") {
   attempt_fixture it;
-  const auto note = [&](const answer& said) {
+  const auto note = [&](const attempt_response& said) {
     it.renew();
     const auto attempt = it.begin();
     note_overload(it.call, attempt, said, it.echo_state(), it.now);
     it.end(attempt);
   };
   CHECK(it.echo_state().hedges.is_open(3, it.now));
-  note({retry::attempt_outcome::refused, code::unavailable, "restarting", nullptr});
+  note({retry::attempt_outcome::rejected, code::unavailable, "restarting", nullptr});
   CHECK(it.echo_state().hedges.is_open(3, it.now));
   SUBCASE("refused") {
-    note({retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr});
+    note({retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded", nullptr});
   }
   SUBCASE("waiting") {
     const rpc::load_report load{.queue_delay = 30ms, .service_time = 10ms};
-    note({retry::attempt_outcome::answered, code::ok, {}, &load});
+    note({retry::attempt_outcome::responded, code::ok, {}, &load});
   }
   CHECK_FALSE(it.echo_state().hedges.is_open(3, it.now));
 }
@@ -119,27 +120,27 @@ TEST_CASE("an answer reflects on its replica as far as that is to blame") {
   const auto how = [](retry::attempt_outcome fate, code said) {
     return outcome_of({fate, said, {}, nullptr});
   };
-  CHECK(how(retry::attempt_outcome::bounced, code::unavailable) == outcome::bounced);
-  CHECK(how(retry::attempt_outcome::answered, code::ok) == outcome::success);
-  CHECK(how(retry::attempt_outcome::answered, code::not_found) == outcome::error);
-  CHECK(how(retry::attempt_outcome::answered, code::resource_exhausted) == outcome::error);
-  CHECK(how(retry::attempt_outcome::answered, code::internal) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::answered, code::unavailable) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::refused, code::resource_exhausted) == outcome::overloaded);
-  CHECK(how(retry::attempt_outcome::refused, code::deadline_exceeded) == outcome::expired);
-  CHECK(how(retry::attempt_outcome::refused, code::unavailable) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::refused, code::not_found) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::refused, code::unimplemented) == outcome::failure);
+  CHECK(how(retry::attempt_outcome::redirected, code::unavailable) == outcome::bounced);
+  CHECK(how(retry::attempt_outcome::responded, code::ok) == outcome::success);
+  CHECK(how(retry::attempt_outcome::responded, code::not_found) == outcome::error);
+  CHECK(how(retry::attempt_outcome::responded, code::resource_exhausted) == outcome::error);
+  CHECK(how(retry::attempt_outcome::responded, code::internal) == outcome::failure);
+  CHECK(how(retry::attempt_outcome::responded, code::unavailable) == outcome::failure);
+  CHECK(how(retry::attempt_outcome::rejected, code::resource_exhausted) == outcome::overloaded);
+  CHECK(how(retry::attempt_outcome::rejected, code::deadline_exceeded) == outcome::expired);
+  CHECK(how(retry::attempt_outcome::rejected, code::unavailable) == outcome::failure);
+  CHECK(how(retry::attempt_outcome::rejected, code::not_found) == outcome::failure);
+  CHECK(how(retry::attempt_outcome::rejected, code::unimplemented) == outcome::failure);
 }
 
 TEST_CASE("a replica will be back that refuses as UNAVAILABLE") {
   attempt_record record;
-  record.fate = retry::attempt_outcome::refused;
+  record.outcome = retry::attempt_outcome::rejected;
   record.code = code::unavailable;
   CHECK(will_be_back(record));
   record.code = code::resource_exhausted;
   CHECK_FALSE(will_be_back(record));
   record.code = code::unavailable;
-  record.fate = retry::attempt_outcome::answered;
+  record.outcome = retry::attempt_outcome::responded;
   CHECK_FALSE(will_be_back(record));
 }

@@ -16,25 +16,27 @@ struct owner_fixture : router_fixture {
     core.declare_policy(echo, rpc::owner_policy);
   }
   /// Where it goes.
-  node_id call_key(std::uint64_t key, rpc::safety safety = rpc::safety::unsafe) {
-    auto wanted = spec(safety, 10s);
+  node_id call_key(std::uint64_t key, rpc::idempotency idempotency = rpc::idempotency::none) {
+    auto wanted = spec(idempotency, 10s);
     wanted.affinity = key;
     core.begin(wanted, now, out);
     return asked();
   }
-  node_id asked() const { return last<transmit>().to; }
+  node_id asked() const { return last<send_attempt>().to; }
   void moved(node_id to) {
-    core.answered(
-        last<transmit>().attempt,
-        {.fate = retry::attempt_outcome::bounced, .code = code::unavailable, .text = "moved", .owner = to},
-        now, out);
+    core.answered(last<send_attempt>().attempt,
+                  {.outcome = retry::attempt_outcome::redirected,
+                   .code = code::unavailable,
+                   .message = "moved",
+                   .owner = to},
+                  now, out);
   }
   /// Key 7 is known to be that one's.
   void settle_at(int number) {
     call_key(7);
     moved(node_number(number));
     pass(10ms);
-    answer(last<transmit>().attempt);
+    answer(last<send_attempt>().attempt);
     out.clear();
   }
 };
@@ -50,7 +52,7 @@ TEST_CASE("a caller that was told nothing finds nearly every owner at once") {
   CHECK(found > 970);
 }
 
-TEST_CASE("moved leads an unsafe call on at once, and all later ones of its shard") {
+TEST_CASE("moved leads a non-idempotent call on at once, and all later ones of its shard") {
   owner_fixture it;
   it.settle_at(1);
   it.call_key(7);
@@ -72,16 +74,17 @@ TEST_CASE("while its owner is out of reach, others are asked now and then, for f
   CHECK(it.transmits() < 100);
   CHECK(it.core.counted().failovers == 0);
   const auto heir = it.asked();
-  it.answer(it.last<transmit>().attempt);
+  it.answer(it.last<send_attempt>().attempt);
   CHECK(it.call_key(7) == heir);
 }
 
 TEST_CASE(
-    "a slow or silent owner gets no backup; once it is gone a safe call goes on, and an unsafe one does "
+    "a slow or silent owner gets no backup; once it is gone a safe call goes on, and a non-idempotent one "
+    "does "
     "not") {
   owner_fixture it;
   it.settle_at(1);
-  it.call_key(7, rpc::safety::idempotent);
+  it.call_key(7, rpc::idempotency::idempotent);
   it.call_key(7);
   it.core.fell_silent(node_number(1), it.now, it.out);
   it.pass(5s);
@@ -97,7 +100,7 @@ TEST_CASE("an owner that is overloaded is not gone around, and holds back no cal
   it.settle_at(1);
   for (int i = 0; i < 500; ++i, it.out.clear(), it.pass(10ms)) {
     REQUIRE(it.call_key(7) == node_number(1));
-    it.refuse_for_good(it.last<transmit>().attempt);
+    it.refuse_for_good(it.last<send_attempt>().attempt);
     REQUIRE(it.finishes() == 1);
   }
   CHECK(it.core.counted().throttled == 0);
@@ -106,7 +109,7 @@ TEST_CASE("an owner that is overloaded is not gone around, and holds back no cal
 TEST_CASE("safe calls that are lost with their owner all go on, however many they are") {
   owner_fixture it;
   it.settle_at(1);
-  for (int i = 0; i < 1000; ++i) it.call_key(7, rpc::safety::read_only);
+  for (int i = 0; i < 1000; ++i) it.call_key(7, rpc::idempotency::read_only);
   it.down(1);
   it.pass(100ms);
   CHECK(it.transmits() == 2000);

@@ -17,7 +17,7 @@ constexpr rpc::load_report quiet{.in_flight = 1, .workers = 4, .limit = 100, .se
 void make_calls(router_fixture& it, int count) {
   for (int i = 0; i < count; ++i) {
     it.call();
-    const auto sent = it.last<transmit>();
+    const auto sent = it.last<send_attempt>();
     it.pass(2ms);
     it.answer(sent.attempt, code::ok, &quiet);
     it.pass(8ms);
@@ -34,7 +34,7 @@ TEST_CASE("every second call asks one of the replicas for its load, after its ow
     const std::size_t before = it.out.size();
     make_calls(it, 1);
     REQUIRE(it.out.size() > before);
-    CHECK(std::holds_alternative<transmit>(it.out[before]));
+    CHECK(std::holds_alternative<send_attempt>(it.out[before]));
     for (int n = 1; n <= 4; ++n) it.tell(n, quiet);
   }
   for (const probe& each : it.all<probe>()) {
@@ -45,14 +45,14 @@ TEST_CASE("every second call asks one of the replicas for its load, after its ow
   CHECK(asked.size() == 4);
   for (const auto& [node, count] : asked) CHECK(count > 25);
   CHECK(it.core.counted().probes == 200);
-  CHECK(it.core.counted().probes_answered == 1600);
+  CHECK(it.core.counted().probe_responses == 1600);
 }
 
 TEST_CASE(
     "probes stop at their share of the calls, however many attempts there are, and for a lone replica") {
   SUBCASE("none where they are turned off") {
     options settings;
-    settings.balance.probes_per_call = 0;
+    settings.balancing.probes_per_call = 0;
     router_fixture it(settings);
     it.connected(4);
     make_calls(it, 100);
@@ -109,7 +109,7 @@ TEST_CASE("a node that ignores probes is not asked, nor taken for silent, until 
     return std::count_if(all.begin(), all.end(), [](const probe& each) { return each.to == node_number(3); });
   };
   CHECK(asked() == 0);
-  for (const auto& each : it.core.explain(it.echo, it.now).candidates) CHECK(each.why.empty());
+  for (const auto& each : it.core.explain(it.echo, it.now).candidates) CHECK(each.exclusion_reason.empty());
   it.down(3);
   it.up(3);
   CHECK(asked() > 0);
@@ -126,7 +126,7 @@ TEST_CASE("a probe's answer changes the next pick") {
       it.tell(busy, full);
       it.tell(3 - busy, quiet);
       it.call();
-      CHECK(it.last<transmit>().to == node_number(3 - busy));
+      CHECK(it.last<send_attempt>().to == node_number(3 - busy));
     }
   }
 }
@@ -138,5 +138,5 @@ TEST_CASE("the load of a node that is gone, or of a service that it does not off
   it.change(2, node_status::gone);
   it.tell(2, quiet);
   it.core.load_told(node_number(1), other, quiet, it.now);
-  CHECK(it.core.counted().probes_answered == 0);
+  CHECK(it.core.counted().probe_responses == 0);
 }

@@ -10,7 +10,7 @@ using namespace troupe::router;
 using namespace troupe::router::test;
 using retry::attempt_outcome;
 using rpc::criticality;
-using rpc::safety;
+using rpc::idempotency;
 
 }  // namespace
 
@@ -20,8 +20,8 @@ TEST_CASE("an answer ends the call with its attempt as the winner, application e
   router_fixture it;
   it.connected(2);
   for (code each : {code::ok, code::not_found, code::unavailable, code::internal}) {
-    const call_id call = it.call(safety::idempotent);
-    const auto sent = it.last<transmit>();
+    const call_id call = it.call(idempotency::idempotent);
+    const auto sent = it.last<send_attempt>();
     const std::size_t before = it.transmits();
     it.answer(sent.attempt, each);
     const auto done = it.last<finish>();
@@ -30,7 +30,7 @@ TEST_CASE("an answer ends the call with its attempt as the winner, application e
     CHECK(it.transmits() == before);
     const auto history = it.core.history(call);
     REQUIRE(history.size() == 1);
-    CHECK(history[0].fate == attempt_outcome::answered);
+    CHECK(history[0].outcome == attempt_outcome::responded);
     CHECK(history[0].code == each);
   }
   CHECK(it.core.calls_under_way() == 0);
@@ -48,7 +48,7 @@ TEST_CASE("a call without a connected replica is parked, and resumes when a link
   it.pass(50ms);
   it.up(1);
   CHECK(it.transmits() == 2);
-  CHECK(it.last<transmit>().remaining == 950ms);
+  CHECK(it.last<send_attempt>().remaining == 950ms);
 }
 
 TEST_CASE(
@@ -60,7 +60,7 @@ TEST_CASE(
     auto spec = warm.spec();
     spec.affinity = key;
     (void)warm.core.begin(spec, warm.now, warm.out);
-    return warm.last<transmit>().to;
+    return warm.last<send_attempt>().to;
   };
   for (std::uint64_t key = 1; key <= 20; ++key) {
     CAPTURE(key);
@@ -77,7 +77,7 @@ TEST_CASE(
     }
     cold.core.link_up(owner, cold.now, cold.out);
     REQUIRE(cold.transmits() == 1);
-    CHECK(cold.last<transmit>().to == owner);
+    CHECK(cold.last<send_attempt>().to == owner);
   }
 }
 
@@ -91,20 +91,20 @@ TEST_CASE("a call with a key does not wait long for a link that does not come") 
     router_fixture warm;
     warm.connected(2);
     (void)warm.core.begin(spec, warm.now, warm.out);
-    if (warm.last<transmit>().to == node_number(2)) break;
+    if (warm.last<send_attempt>().to == node_number(2)) break;
   }
   (void)it.core.begin(spec, it.now, it.out);
   it.up(1);
   CHECK(it.transmits() == 0);
-  it.pass(options{}.affinity_patience + 1ms);
+  it.pass(options{}.connect_wait_timeout + 1ms);
   REQUIRE(it.transmits() == 1);
-  CHECK(it.last<transmit>().to == node_number(1));
+  CHECK(it.last<send_attempt>().to == node_number(1));
 }
 
 TEST_CASE("a parked call fails at its deadline as UNAVAILABLE and names what is known") {
   router_fixture it;
   it.appear(1);
-  const call_id call = it.call(safety::idempotent, 300ms);
+  const call_id call = it.call(idempotency::idempotent, 300ms);
   it.down(1, "connection refused");
   it.pass(299ms);
   CHECK(it.finishes() == 0);
@@ -114,31 +114,31 @@ TEST_CASE("a parked call fails at its deadline as UNAVAILABLE and names what is 
   CHECK(done.call == call);
   CHECK_FALSE(done.winner);
   CHECK(done.failure.code == code::unavailable);
-  CHECK(contains(done.failure.text, "test.Echo"));
-  CHECK(contains(done.failure.text, "could be reached"));
-  CHECK(contains(done.failure.text, "1 replica is known, 0 connected"));
-  CHECK(contains(done.failure.text, "connection refused"));
+  CHECK(contains(done.failure.message, "test.Echo"));
+  CHECK(contains(done.failure.message, "could be reached"));
+  CHECK(contains(done.failure.message, "1 replica is known, 0 connected"));
+  CHECK(contains(done.failure.message, "connection refused"));
 }
 
 TEST_CASE("a call to a service that nobody offers fails after the patience for it, naming other services") {
   router_fixture it;
   it.appear(it.view(1, "test.Other"));
-  it.call(safety::unsafe, 30s);
+  it.call(idempotency::none, 30s);
   it.pass(1999ms);
   CHECK(it.finishes() == 0);
   it.pass(2ms);
   REQUIRE(it.finishes() == 1);
   CHECK(it.last<finish>().failure.code == code::unavailable);
-  CHECK(contains(it.last<finish>().failure.text, "No replica of test.Echo is known"));
-  CHECK(contains(it.last<finish>().failure.text, "test.Other"));
+  CHECK(contains(it.last<finish>().failure.message, "No replica of test.Echo is known"));
+  CHECK(contains(it.last<finish>().failure.message, "test.Other"));
 }
 
 TEST_CASE("the patience for an unknown service is bounded by the deadline, and ends when a replica appears") {
   router_fixture it;
-  it.call(safety::unsafe, 100ms);
+  it.call(idempotency::none, 100ms);
   it.pass(101ms);
   CHECK(it.finishes() == 1);
-  it.call(safety::unsafe, 30s);
+  it.call(idempotency::none, 30s);
   it.pass(1s);
   it.appear(1);
   it.pass(5s);
@@ -152,16 +152,16 @@ TEST_CASE("the patience for an unknown service is bounded by the deadline, and e
 TEST_CASE("at its deadline a call ends as DEADLINE_EXCEEDED and its attempts are withdrawn") {
   router_fixture it;
   it.connected(1);
-  const call_id call = it.call(safety::unsafe, 80ms);
+  const call_id call = it.call(idempotency::none, 80ms);
   it.pass(79ms);
   CHECK(it.finishes() == 0);
   it.pass(1ms);
   REQUIRE(it.finishes() == 1);
   CHECK(it.last<finish>().failure.code == code::deadline_exceeded);
-  CHECK(contains(it.last<finish>().failure.text, "No answer from test.Echo came in time"));
-  CHECK(it.last<withdraw>().attempt == it.last<transmit>().attempt);
+  CHECK(contains(it.last<finish>().failure.message, "No answer from test.Echo came in time"));
+  CHECK(it.last<cancel_attempt>().attempt == it.last<send_attempt>().attempt);
   CHECK(it.core.history(call)[0].ended == it.now);
-  it.answer(it.last<transmit>().attempt);
+  it.answer(it.last<send_attempt>().attempt);
   CHECK(it.finishes() == 1);
 }
 
@@ -171,15 +171,15 @@ TEST_CASE(
   const auto share_after = [](duration patience) {
     router_fixture it;
     know_replicas(it, 2);
-    it.call(safety::unsafe, patience);
-    const node_id late = it.last<transmit>().to;
+    it.call(idempotency::none, patience);
+    const node_id late = it.last<send_attempt>().to;
     it.pass(patience + 1ms);
     int again = 0;
     for (int i = 0; i < 20; ++i) {
       it.call();
-      again += it.last<transmit>().to == late;
+      again += it.last<send_attempt>().to == late;
       it.pass(1ms);
-      it.answer(it.last<transmit>().attempt);
+      it.answer(it.last<send_attempt>().attempt);
     }
     return again;
   };
@@ -192,7 +192,7 @@ TEST_CASE("a deadline is never early, and late by a tick at most") {
   it.connected(1);
   it.now += 300us;
   const time_point deadline = it.now + 10'450us;
-  it.call(safety::unsafe, 10'450us);
+  it.call(idempotency::none, 10'450us);
   while (it.finishes() == 0) {
     it.now = it.core.next_deadline();
     it.core.tick(it.now, it.out);
@@ -204,7 +204,7 @@ TEST_CASE("a deadline is never early, and late by a tick at most") {
 TEST_CASE("a call whose deadline has passed ends at once without an attempt") {
   router_fixture it;
   it.connected(1);
-  it.call(safety::idempotent, 0s);
+  it.call(idempotency::idempotent, 0s);
   CHECK(it.transmits() == 0);
   CHECK(it.last<finish>().failure.code == code::deadline_exceeded);
 }
@@ -214,7 +214,7 @@ TEST_CASE("a cancelled call withdraws its attempts and ends as CANCELLED") {
   it.connected(1);
   const call_id call = it.call();
   it.core.cancel(call, it.now, it.out);
-  CHECK(it.last<withdraw>().attempt == it.last<transmit>().attempt);
+  CHECK(it.last<cancel_attempt>().attempt == it.last<send_attempt>().attempt);
   CHECK(it.last<finish>().failure.code == code::cancelled);
   it.core.cancel(call, it.now, it.out);
   CHECK(it.finishes() == 1);
@@ -226,28 +226,28 @@ TEST_CASE("a cancelled call withdraws its attempts and ends as CANCELLED") {
 TEST_CASE("a pinned call goes to its node and to nobody else") {
   router_fixture it;
   it.connected(3);
-  call_spec spec = it.spec(safety::idempotent, 10s);
-  spec.only = node_number(2);
+  call_spec spec = it.spec(idempotency::idempotent, 10s);
+  spec.pinned_node = node_number(2);
   for (int i = 0; i < 10; ++i) {
     it.core.begin(spec, it.now, it.out);
-    CHECK(it.last<transmit>().to == node_number(2));
+    CHECK(it.last<send_attempt>().to == node_number(2));
   }
   it.down(2, "gone");
   CHECK(it.transmits() == 10);
   it.up(2);
   CHECK(it.transmits() == 20);
-  for (const transmit& each : it.all<transmit>()) CHECK(each.to == node_number(2));
+  for (const send_attempt& each : it.all<send_attempt>()) CHECK(each.to == node_number(2));
 }
 
 TEST_CASE("a call pinned to a node that is not known fails after the patience for it") {
   router_fixture it;
   it.connected(1);
-  call_spec spec = it.spec(safety::idempotent, 10s);
-  spec.only = node_number(9);
+  call_spec spec = it.spec(idempotency::idempotent, 10s);
+  spec.pinned_node = node_number(9);
   it.core.begin(spec, it.now, it.out);
   it.pass(2001ms);
   REQUIRE(it.finishes() == 1);
-  CHECK(contains(it.last<finish>().failure.text, "alone, which is not there"));
+  CHECK(contains(it.last<finish>().failure.message, "alone, which is not there"));
 }
 
 // --- The throttle -------------------------------------------------------------------------------------
@@ -265,7 +265,7 @@ TEST_CASE("a service that refuses nearly everything for overload gets fewer call
   const auto answer_all = [&](auto how) {
     for (bool more = true; more;) {
       more = false;
-      const auto sent = it.all<transmit>();
+      const auto sent = it.all<send_attempt>();
       it.out.clear();
       for (const auto& each : sent) {
         how(each.attempt);
@@ -294,7 +294,7 @@ TEST_CASE("a service that refuses nearly everything for overload gets fewer call
   CHECK(critical == 50);
   for (const auto& done : it.all<finish>()) {
     CHECK(done.failure.code == code::resource_exhausted);
-    CHECK(contains(done.failure.text, "client_throttle"));
+    CHECK(contains(done.failure.message, "client_throttle"));
   }
   it.pass(30s);
   CHECK(call_as(criticality::normal));
@@ -303,16 +303,16 @@ TEST_CASE("a service that refuses nearly everything for overload gets fewer call
 TEST_CASE("the rejections of one flow do not throttle another caller or another method") {
   router_fixture fixture;
   fixture.connected(1);
-  auto greedy = fixture.spec(safety::unsafe);
+  auto greedy = fixture.spec(idempotency::none);
   const auto is_sent = [&](call_spec spec) {
-    spec.level = 0;
+    spec.shedding_priority = 0;
     fixture.out.clear();
     (void)fixture.core.begin(spec, fixture.now, fixture.out);
     return fixture.transmits() == 1;
   };
   int calls = 0;
   while (is_sent(greedy) && ++calls < 100)
-    fixture.refuse(fixture.last<transmit>().attempt, code::resource_exhausted);
+    fixture.refuse(fixture.last<send_attempt>().attempt, code::resource_exhausted);
   REQUIRE(calls < 100);
   auto other_caller = greedy;
   other_caller.origin = 7;
@@ -326,8 +326,8 @@ TEST_CASE("replicas that are dead, broken or restarting throttle nobody") {
   router_fixture it;
   it.connected(1);
   for (int i = 0; i < 100; ++i) {
-    it.call(safety::unsafe, 50ms);
-    if (i % 3 == 0) it.refuse(it.last<transmit>().attempt, code::unavailable, "restarting");
+    it.call(idempotency::none, 50ms);
+    if (i % 3 == 0) it.refuse(it.last<send_attempt>().attempt, code::unavailable, "restarting");
     if (i % 3 == 1) it.down(1, "reset");
     it.pass(60ms);
     it.up(1);
@@ -340,12 +340,12 @@ TEST_CASE("an answer by another node than was asked is none") {
   router_fixture it;
   it.connected(2);
   it.call();
-  const auto sent = it.last<transmit>();
-  answer forged;
+  const auto sent = it.last<send_attempt>();
+  attempt_response forged;
   forged.from = node_id{sent.to.value + 1};
   it.core.answered(sent.attempt, forged, it.now, it.out);
   CHECK(it.finishes() == 0);
-  CHECK(it.core.counted().misattributed == 1);
+  CHECK(it.core.counted().misrouted_responses == 1);
   forged.from = sent.to;
   it.core.answered(sent.attempt, forged, it.now, it.out);
   CHECK(it.finishes() == 1);
@@ -357,7 +357,7 @@ TEST_CASE("a call book needs no more than services and links that it can ask") {
   parts_fixture parts;
   parts.connected(1);
   const call_id call = parts.calls.begin(parts.spec(), parts.now, parts.out);
-  const auto sent = all_of<transmit>(parts.out);
+  const auto sent = all_of<send_attempt>(parts.out);
   REQUIRE(sent.size() == 1);
   CHECK(parts.calls.under_way() == 1);
   CHECK(parts.calls.next_deadline() <= parts.now + 1s);
@@ -373,13 +373,13 @@ TEST_CASE("a call book needs no more than services and links that it can ask") {
 TEST_CASE("a node is awaited while a call that is for it alone is parked") {
   parts_fixture parts;
   call_spec spec = parts.spec();
-  spec.only = node_number(3);
+  spec.pinned_node = node_number(3);
   parts.calls.begin(spec, parts.now, parts.out);
   CHECK(parts.calls.is_awaited(node_number(3)));
   CHECK_FALSE(parts.calls.is_awaited(node_number(2)));
   parts.connected(3);
   parts.calls.restart_parked(node_number(3), parts.now, parts.out);
-  CHECK(all_of<transmit>(parts.out).size() == 1);
+  CHECK(all_of<send_attempt>(parts.out).size() == 1);
   CHECK_FALSE(parts.calls.is_awaited(node_number(3)));
 }
 
@@ -389,10 +389,10 @@ TEST_CASE("parked calls begin anew when a node takes calls that offers a service
   const auto restart = [&](const node_view& view) {
     parts.links.node_changed(view, parts.now, parts.out);
     parts.calls.restart_parked(view.self.node, parts.now, parts.out);
-    const auto before_link = all_of<transmit>(parts.out).size();
+    const auto before_link = all_of<send_attempt>(parts.out).size();
     parts.links.link_up(view.self.node, parts.now);
     parts.calls.restart_parked(view.self.node, parts.now, parts.out);
-    return std::pair(before_link, all_of<transmit>(parts.out).size());
+    return std::pair(before_link, all_of<send_attempt>(parts.out).size());
   };
   CHECK(restart(view_of(1, "test.Other")) == std::pair<std::size_t, std::size_t>(0, 0));
   CHECK(restart(view_of(2)) == std::pair<std::size_t, std::size_t>(0, 1));
@@ -404,7 +404,7 @@ TEST_CASE("of the calls under way only those with an attempt on the node lose on
   parts.connected(2);
   for (int i = 0; i < 10; ++i) parts.calls.begin(parts.spec(), parts.now, parts.out);
   std::size_t there = 0;
-  for (const transmit& each : all_of<transmit>(parts.out)) there += each.to == node_number(1);
+  for (const send_attempt& each : all_of<send_attempt>(parts.out)) there += each.to == node_number(1);
   parts.calls.lose_attempts_on(node_number(1), "reset", parts.now, parts.out);
   CHECK(all_of<finish>(parts.out).size() == there);
   CHECK(parts.calls.under_way() == 10 - there);
@@ -413,12 +413,12 @@ TEST_CASE("of the calls under way only those with an attempt on the node lose on
 TEST_CASE("a call gets no further backup while an attempt of it is somewhere else") {
   parts_fixture parts;
   parts.connected(3);
-  parts.calls.begin(parts.spec(safety::idempotent), parts.now, parts.out);
-  const node_id first = all_of<transmit>(parts.out)[0].to;
+  parts.calls.begin(parts.spec(idempotency::idempotent), parts.now, parts.out);
+  const node_id first = all_of<send_attempt>(parts.out)[0].to;
   parts.links.fell_silent(first);
   for (int i = 0; i < 2; ++i) {
     parts.calls.back_up_attempts_on(first, parts.now, parts.out);
-    CHECK(all_of<transmit>(parts.out).size() == 2);
+    CHECK(all_of<send_attempt>(parts.out).size() == 2);
   }
-  CHECK(parts.calls.counted().backups == 1);
+  CHECK(parts.calls.counted().stall_hedges == 1);
 }

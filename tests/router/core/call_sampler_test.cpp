@@ -20,48 +20,48 @@ using namespace troupe::router::test;
 TEST_CASE("a call that was refused and went elsewhere is remembered, with the reasons") {
   router_fixture it;
   it.connected(2);
-  auto spec = it.spec(rpc::safety::unsafe, 500ms);
+  auto spec = it.spec(rpc::idempotency::none, 500ms);
   spec.method_name = "greet";
   const auto call = it.core.begin(spec, it.now, it.out);
-  const auto first = it.last<transmit>();
+  const auto first = it.last<send_attempt>();
   it.pass(3ms);
   it.refuse(first.attempt, code::unavailable, "restarting");
-  const auto second = it.last<transmit>();
+  const auto second = it.last<send_attempt>();
   REQUIRE(second.to != first.to);
   it.pass(2ms);
   it.answer(second.attempt);
 
   const auto& told = kept(it, call);
-  CHECK(told.kept_for == recent_call::reason::repeated);
+  CHECK(told.record_reason == recent_call::reason::retried);
   CHECK(told.service == "test.Echo");
   CHECK(told.method == "greet");
   CHECK(told.policy == "dynamic_score");
-  CHECK(told.took == 5ms);
-  CHECK(told.allowed == 500ms);
+  CHECK(told.elapsed == 5ms);
+  CHECK(told.timeout == 500ms);
   CHECK(told.code == code::ok);
   REQUIRE(told.attempts().size() == 2);
   CHECK(told.attempts()[0].record.node == first.to);
   CHECK(told.attempts()[0].name.starts_with("echo-"));
   CHECK(told.attempts()[0].address.ends_with(":7000"));
-  CHECK(told.what_followed(0) == "tried elsewhere: it was not executed");
-  CHECK(told.what_followed(1) == "its answer is the call's");
+  CHECK(told.next_step(0) == "tried elsewhere: it was not executed");
+  CHECK(told.next_step(1) == "its answer is the call's");
   // Of an attempt that is made because another one failed, the terms are known to be wanted.
-  REQUIRE(told.attempts()[1].terms.size() == balancing::score_terms);
-  CHECK(told.attempts()[1].terms.front().name == "barred");
-  CHECK(told.why_chosen(0) != "");
+  REQUIRE(told.attempts()[1].terms.size() == balancing::score_term_count);
+  CHECK(told.attempts()[1].terms.front().name == "ejected");
+  CHECK(told.pick_reason(0) != "");
 }
 
 TEST_CASE("a failed call is remembered with what its caller was told, and why nothing followed") {
   router_fixture it;
   it.connected(1);
-  const auto lost = it.call(rpc::safety::unsafe);
+  const auto lost = it.call(rpc::idempotency::none);
   it.down(1, "connection reset");
   const auto& told = kept(it, lost);
-  CHECK(told.kept_for == recent_call::reason::failed);
+  CHECK(told.record_reason == recent_call::reason::failed);
   CHECK(told.code == code::unavailable);
-  CHECK(told.text == it.last<finish>().failure.text);
-  CHECK(told.what_followed(0) == "not repeated: it may have been executed, and the method is unsafe");
-  CHECK(told.why_chosen(0) == "nobody else could take it");
+  CHECK(told.message == it.last<finish>().failure.message);
+  CHECK(told.next_step(0) == "not repeated: it may have been executed, and the method is non-idempotent");
+  CHECK(told.pick_reason(0) == "nobody else could take it");
 
   const auto parted = it.call();  // with nobody there
   it.pass(1h);
@@ -71,41 +71,41 @@ TEST_CASE("a failed call is remembered with what its caller was told, and why no
 TEST_CASE("a backup is told from a repeat") {
   router_fixture it;
   it.connected(2);
-  const auto call = it.call(rpc::safety::idempotent, 2s);
-  const auto first = it.last<transmit>();
+  const auto call = it.call(rpc::idempotency::idempotent, 2s);
+  const auto first = it.last<send_attempt>();
   it.pass(1500ms);
   REQUIRE(it.transmits() == 2);
-  it.answer(it.last<transmit>().attempt);
+  it.answer(it.last<send_attempt>().attempt);
   const auto& told = kept(it, call);
   REQUIRE(told.attempts().size() == 2);
   CHECK(told.attempts()[0].record.node == first.to);
-  CHECK(told.what_followed(0) == "a backup was started elsewhere while it did not answer");
-  CHECK(outcome_text(told.attempts()[0].record) == "no answer: withdrawn: another attempt answered first");
+  CHECK(told.next_step(0) == "a backup was started elsewhere while it did not answer");
+  CHECK(outcome_text(told.attempts()[0].record) == "no response: withdrawn: another attempt answered first");
 }
 
 TEST_CASE("calls answered with an error and slow calls are kept, others only one in 64") {
   router_fixture it;
   know_replicas(it, 3);
   const auto declined = it.call();
-  it.answer(it.last<transmit>().attempt, code::not_found);
-  CHECK(kept(it, declined).kept_for == recent_call::reason::declined);
+  it.answer(it.last<send_attempt>().attempt, code::not_found);
+  CHECK(kept(it, declined).record_reason == recent_call::reason::error_response);
   CHECK(kept(it, declined).code == code::not_found);
 
-  const auto slow = it.call(rpc::safety::unsafe, 10s);
+  const auto slow = it.call(rpc::idempotency::none, 10s);
   it.pass(2s);
-  it.answer(it.last<transmit>().attempt);
-  CHECK(kept(it, slow).kept_for == recent_call::reason::slow);
+  it.answer(it.last<send_attempt>().attempt);
+  CHECK(kept(it, slow).record_reason == recent_call::reason::slow);
 
   std::size_t sampled = 0;
   constexpr std::size_t calls = 20'000;
   for (std::size_t i = 0; i < calls; ++i) {
     const auto call = it.call();
-    it.answer(it.last<transmit>().attempt);
+    it.answer(it.last<send_attempt>().attempt);
     it.out.clear();
     const auto* found = it.core.recent().find(call);
     if (found == nullptr) continue;
     ++sampled;
-    CHECK(found->attempts()[0].terms.size() == balancing::score_terms);
+    CHECK(found->attempts()[0].terms.size() == balancing::score_term_count);
   }
   CHECK(sampled > calls / 128);
   CHECK(sampled < calls / 32);
@@ -120,8 +120,8 @@ TEST_CASE("of a first attempt the terms are noted where the call is sampled, of 
     call.id = {id};
     call.sampled = id % 64 == 0;
     for (std::size_t attempt : {0, 1}) {
-      const auto picked = pick_replica(call, balancing::request::again::last_resort, parts.echo_state(),
-                                       parts.random, parts.now);
+      const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::last_resort,
+                                       parts.echo_state(), parts.random, parts.now);
       REQUIRE(picked);
       call.open(*picked, node_number(1), parts.now);
       note_terms(call, attempt, parts.echo_state());
@@ -147,9 +147,9 @@ TEST_CASE("a call is remembered for the first reason that holds") {
   call.open({}, node_number(1), parts.now);
   CHECK(why(call.attempt(0)) == std::nullopt);  // nobody knows what would be slow
   call.records[0].code = code::not_found;
-  CHECK(why(call.attempt(0)) == reason::declined);
+  CHECK(why(call.attempt(0)) == reason::error_response);
   call.open({}, node_number(1), parts.now);
-  CHECK(why(call.attempt(1)) == reason::repeated);
+  CHECK(why(call.attempt(1)) == reason::retried);
   call.bounced = true;  // and was let in elsewhere: nothing has failed
   CHECK(why(call.attempt(1)) == std::nullopt);
   CHECK(why({}) == reason::failed);

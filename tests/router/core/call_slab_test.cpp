@@ -15,7 +15,7 @@ TEST_CASE("a slot is reused under a new id, and ids of the ended call are ignore
   router_fixture it;
   it.connected(1);
   const call_id first = it.call();
-  const auto old = it.last<transmit>();
+  const auto old = it.last<send_attempt>();
   it.answer(old.attempt);
   CHECK(it.finishes() == 1);
   const call_id second = it.call();
@@ -30,9 +30,9 @@ TEST_CASE("a slot is reused under a new id, and ids of the ended call are ignore
   CHECK(it.core.calls_under_way() == 1);
 }
 
-TEST_CASE("beyond calls_max a call ends at once as RESOURCE_EXHAUSTED and the others are untouched") {
+TEST_CASE("beyond max_calls a call ends at once as RESOURCE_EXHAUSTED and the others are untouched") {
   options settings;
-  settings.calls_max = 4;
+  settings.max_calls = 4;
   router_fixture it(settings);
   it.connected(1);
   for (int i = 0; i < 3; ++i) CHECK(router_core::slot_of(it.call()) < 4);
@@ -43,7 +43,7 @@ TEST_CASE("beyond calls_max a call ends at once as RESOURCE_EXHAUSTED and the ot
   REQUIRE(it.finishes() == 2);
   CHECK(it.last<finish>().call == another);
   CHECK(it.last<finish>().failure.code == code::resource_exhausted);
-  CHECK(contains(it.last<finish>().failure.text, "calls_max"));
+  CHECK(contains(it.last<finish>().failure.message, "max_calls"));
   CHECK(it.core.calls_under_way() == 3);
 }
 

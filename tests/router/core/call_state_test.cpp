@@ -15,7 +15,7 @@ TEST_CASE("an attempt's id is its call's id and the attempt's number") {
   router_fixture it;
   it.connected(1);
   const call_id call = it.call();
-  const auto sent = it.last<transmit>();
+  const auto sent = it.last<send_attempt>();
   CHECK(sent.call == call);
   CHECK(sent.number == 1);
   CHECK(sent.attempt.value == (call.value << 4 | 1));
@@ -40,7 +40,7 @@ TEST_CASE("an attempt is under way, and lost as far as anybody knows, until it i
   CHECK(call.open(picked, node_number(2), time_point{4s}) == 1);
   CHECK(call.outstanding == 2);
   CHECK(call.states[0].under_way);
-  CHECK(call.records[0].fate == retry::attempt_outcome::lost);
+  CHECK(call.records[0].outcome == retry::attempt_outcome::lost);
   CHECK(call.records[0].score == 2.5);
   CHECK(call.records[0].ended == call.records[0].started);
   call.close(0, time_point{5s});
@@ -55,14 +55,14 @@ TEST_CASE("what was never sent, what bounced and what is excused does not count 
   call_state call;
   const auto add = [&](retry::attempt_outcome fate) {
     const auto index = call.open({}, node_number(1), {});
-    call.records[index].fate = fate;
+    call.records[index].outcome = fate;
     return index;
   };
   CHECK_FALSE(call.counts(add(retry::attempt_outcome::never_sent)));
-  CHECK_FALSE(call.counts(add(retry::attempt_outcome::bounced)));
-  CHECK(call.counts(add(retry::attempt_outcome::refused)));
+  CHECK_FALSE(call.counts(add(retry::attempt_outcome::redirected)));
+  CHECK(call.counts(add(retry::attempt_outcome::rejected)));
   CHECK(call.counts(add(retry::attempt_outcome::lost)));
-  CHECK(call.counts(add(retry::attempt_outcome::answered)));
+  CHECK(call.counts(add(retry::attempt_outcome::responded)));
   CHECK(call.reached() == 3);
   call.states[2].excused = true;
   CHECK(call.reached() == 2);
@@ -73,9 +73,9 @@ TEST_CASE("of seven attempts that do not count the last lends its number to the 
   for (std::size_t i = 0; i < 20; ++i) {
     const auto index = call.open({}, node_number(1), {});
     CHECK(index == std::min<std::size_t>(i, call_state::uncounted_recorded_max - 1));
-    call.records[index].fate = retry::attempt_outcome::never_sent;
+    call.records[index].outcome = retry::attempt_outcome::never_sent;
     call.close(index, {});
   }
-  call.records.back().fate = retry::attempt_outcome::lost;  // one that counts keeps its number
+  call.records.back().outcome = retry::attempt_outcome::lost;  // one that counts keeps its number
   CHECK(call.open({}, node_number(1), {}) == call_state::uncounted_recorded_max);
 }

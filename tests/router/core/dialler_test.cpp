@@ -8,14 +8,14 @@ namespace {
 using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
-using rpc::safety;
+using rpc::idempotency;
 
 }  // namespace
 
 TEST_CASE("a broken link is dialled again after a backoff that doubles, while it is needed") {
   router_fixture it;
   it.appear(1);
-  it.call(safety::unsafe, 60s);
+  it.call(idempotency::none, 60s);
   duration waited[6];
   for (duration& each : waited) {
     const std::size_t before = it.all<dial>().size();
@@ -36,7 +36,7 @@ TEST_CASE("a broken link is dialled again after a backoff that doubles, while it
 TEST_CASE("a node that is gone is not dialled again") {
   router_fixture it;
   it.connected(1);
-  it.answer((it.call(), it.last<transmit>().attempt));
+  it.answer((it.call(), it.last<send_attempt>().attempt));
   it.change(1, node_status::gone);
   it.down(1);
   it.pass(20s);

@@ -21,11 +21,11 @@ struct timing_fixture : parts_fixture {
       out.clear();
       calls.begin(spec(), now, out);
       now += 10ms;
-      calls.answered(all_of<transmit>(out).at(0).attempt, {}, now, out);
+      calls.answered(all_of<send_attempt>(out).at(0).attempt, {}, now, out);
     }
   }
-  void ask(rpc::safety safety, rpc::hedging hedge, duration timeout) {
-    call.spec = spec(safety, timeout);
+  void ask(rpc::idempotency idempotency, rpc::hedging hedge, duration timeout) {
+    call.spec = spec(idempotency, timeout);
     call.spec.traits.hedge = hedge;
   }
   duration stall() { return stall_after(settings, call, echo_state(), now); }
@@ -36,11 +36,11 @@ struct timing_fixture : parts_fixture {
 
 TEST_CASE("an attempt has stalled after the time for unknown methods, or a third of what remains") {
   timing_fixture it;
-  it.ask(rpc::safety::idempotent, rpc::hedging::off, 30s);
-  CHECK(it.stall() == it.settings.stall_unknown);
-  it.ask(rpc::safety::idempotent, rpc::hedging::off, 900ms);
+  it.ask(rpc::idempotency::idempotent, rpc::hedging::off, 30s);
+  CHECK(it.stall() == it.settings.default_stall_hedge_delay);
+  it.ask(rpc::idempotency::idempotent, rpc::hedging::off, 900ms);
   CHECK(it.stall() == 300ms);
-  it.ask(rpc::safety::idempotent, rpc::hedging::off, 1us);
+  it.ask(rpc::idempotency::idempotent, rpc::hedging::off, 1us);
   CHECK(it.stall() == 1ms);
 }
 
@@ -52,7 +52,7 @@ TEST_CASE("a timeout counts against a replica only if its queue does not explain
     for (int i = 0; i < calls; ++i) fixture.calls.begin(fixture.spec(), fixture.now, fixture.out);
     call_state call;
     call.spec = fixture.spec();
-    call.states.emplace_back().picked.life = fixture.echo_state().replicas.life_of(0);
+    call.states.emplace_back().picked.generation = fixture.echo_state().replicas.life_of(0);
     call.records.emplace_back().started = fixture.now;
     return had_enough_time(call, 0, fixture.echo_state(), fixture.now + 100ms);
   };
@@ -69,16 +69,16 @@ TEST_CASE("a replica with a free worker has no queue that could explain a timeou
 TEST_CASE("where round trips were measured, it has stalled after several times their p99") {
   timing_fixture it;
   it.practise();
-  it.ask(rpc::safety::idempotent, rpc::hedging::off, 30s);
+  it.ask(rpc::idempotency::idempotent, rpc::hedging::off, 30s);
   CHECK(it.stall() >= 40ms);
   CHECK(it.stall() <= 60ms);
 }
 
-TEST_CASE("an unsafe attempt is never looked at, a safe one when it has stalled") {
+TEST_CASE("a non-idempotent attempt is never looked at, a safe one when it has stalled") {
   timing_fixture it;
-  it.ask(rpc::safety::unsafe, rpc::hedging::on, 30s);
+  it.ask(rpc::idempotency::none, rpc::hedging::on, 30s);
   CHECK(it.look().at == never);
-  it.ask(rpc::safety::read_only, rpc::hedging::on, 30s);
+  it.ask(rpc::idempotency::read_only, rpc::hedging::on, 30s);
   CHECK(it.look().at == it.now + it.stall());  // nobody knows yet what is slow
   CHECK_FALSE(it.look().is_for_hedge);
 }
@@ -86,9 +86,9 @@ TEST_CASE("an unsafe attempt is never looked at, a safe one when it has stalled"
 TEST_CASE("a call that may be hedged is looked at after its method's p95, once") {
   timing_fixture it;
   it.practise();
-  it.ask(rpc::safety::read_only, rpc::hedging::off, 30s);
+  it.ask(rpc::idempotency::read_only, rpc::hedging::off, 30s);
   CHECK_FALSE(it.look().is_for_hedge);
-  it.ask(rpc::safety::read_only, rpc::hedging::on, 30s);
+  it.ask(rpc::idempotency::read_only, rpc::hedging::on, 30s);
   CHECK(it.look().is_for_hedge);
   CHECK(it.look().at >= it.now + 10ms);
   CHECK(it.look().at < it.now + it.stall());

@@ -36,12 +36,12 @@ struct release_fixture : router_fixture {
     for (int i = 0; i < 100; ++i) {
       call_of(method);
       pass(1ms);
-      all.insert(last<transmit>().to);
-      answer(last<transmit>().attempt);
+      all.insert(last<send_attempt>().to);
+      answer(last<send_attempt>().attempt);
     }
     return all;
   }
-  void lack() { refuse(last<transmit>().attempt, code::unimplemented, "not implemented"); }
+  void lack() { refuse(last<send_attempt>().attempt, code::unimplemented, "not implemented"); }
 };
 
 }  // namespace
@@ -70,10 +70,10 @@ TEST_CASE("a call waits for the one replica that has its method, also beyond the
   for (int i = 1; i < 200; ++i) it.up(i);
   it.pass(2s);
   CHECK(it.transmits() == 0);
-  CHECK(it.last<finish>().failure.text.find("1 with this method") != std::string::npos);
+  CHECK(it.last<finish>().failure.message.find("1 with this method") != std::string::npos);
   it.call_of(new_method);
   it.up(200);
-  CHECK(it.last<transmit>().to == node_number(200));
+  CHECK(it.last<send_attempt>().to == node_number(200));
 }
 
 TEST_CASE("of replicas that all lack a method one is asked") {
@@ -107,5 +107,5 @@ TEST_CASE("a method that one replica lacks is looked for at one whose link is be
   it.call_of(new_method);
   it.lack();
   it.up(2);
-  CHECK(it.last<transmit>().to == node_number(2));
+  CHECK(it.last<send_attempt>().to == node_number(2));
 }

@@ -17,12 +17,12 @@ TEST_CASE("routing options that make no sense are refused by name") {
     change(wrong);
     return !wrong.validate();
   };
-  CHECK(refused([](options& o) { o.calls_max = 1; }));
-  CHECK(refused([](options& o) { o.calls_max = (1u << 24) + 1; }));
-  CHECK(refused([](options& o) { o.unknown_service_patience = -1s; }));
-  CHECK(refused([](options& o) { o.stall_p99s = .5; }));
-  CHECK(refused([](options& o) { o.stall_min = 0s; }));
-  CHECK(refused([](options& o) { o.redial_max = 1ms; }));
-  CHECK(refused([](options& o) { o.retry.attempts_max = 0; }));
-  CHECK(refused([](options& o) { o.balance.tie = 2; }));
+  CHECK(refused([](options& o) { o.max_calls = 1; }));
+  CHECK(refused([](options& o) { o.max_calls = (1u << 24) + 1; }));
+  CHECK(refused([](options& o) { o.wait_for_ready_timeout = -1s; }));
+  CHECK(refused([](options& o) { o.stall_hedge_p99_multiplier = .5; }));
+  CHECK(refused([](options& o) { o.min_stall_hedge_delay = 0s; }));
+  CHECK(refused([](options& o) { o.max_reconnect_backoff = 1ms; }));
+  CHECK(refused([](options& o) { o.retry.max_attempts = 0; }));
+  CHECK(refused([](options& o) { o.balancing.score_tolerance = 2; }));
 }

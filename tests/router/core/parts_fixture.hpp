@@ -61,10 +61,10 @@ struct parts_fixture {
       links.link_up(node_number(i), now);
     }
   }
-  call_spec spec(rpc::safety safety = rpc::safety::unsafe, duration timeout = 1s) const {
+  call_spec spec(rpc::idempotency idempotency = rpc::idempotency::none, duration timeout = 1s) const {
     call_spec wanted;
     wanted.service = echo;
-    wanted.traits.safety = safety;
+    wanted.traits.idempotency = idempotency;
     wanted.deadline = now + timeout;
     return wanted;
   }

@@ -37,7 +37,7 @@ TEST_CASE("this node is a replica whose link is always up") {
   router_fixture it;
   it.appear(0);
   it.call();
-  CHECK(it.last<transmit>().to == node_number(0));
+  CHECK(it.last<send_attempt>().to == node_number(0));
   CHECK(it.all<dial>().empty());
   it.core.link_down(node_number(0), "never", it.now, it.out);
   it.call();

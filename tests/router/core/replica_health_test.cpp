@@ -22,8 +22,9 @@ TEST_CASE("each thing that speaks against a node is told to the statistics, and 
     update_replica_health(node, parts.services);
     return parts.echo_state().replicas.is(node.replicas[0].index, asked);
   };
-  for (const health_flag each : {health_flag::unreachable, health_flag::draining, health_flag::silent,
-                                 health_flag::suspected, health_flag::degraded, health_flag::outside})
+  for (const health_flag each :
+       {health_flag::unreachable, health_flag::draining, health_flag::unresponsive, health_flag::suspected,
+        health_flag::degraded, health_flag::outside_aperture})
     CHECK_FALSE(is(each));
   node.congested = true;
   CHECK(is(health_flag::unreachable));
@@ -34,11 +35,11 @@ TEST_CASE("each thing that speaks against a node is told to the statistics, and 
   node.status = node_status::draining;
   CHECK(is(health_flag::draining));
   node.silent = true;
-  CHECK(is(health_flag::silent));
+  CHECK(is(health_flag::unresponsive));
   node.suspected = true;
   CHECK(is(health_flag::suspected));
   node.degraded = true;
   CHECK(is(health_flag::degraded));
   node.replicas[0].in = node_state::replica::place::outside;
-  CHECK(is(health_flag::outside));
+  CHECK(is(health_flag::outside_aperture));
 }

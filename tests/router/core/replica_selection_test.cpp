@@ -169,7 +169,7 @@ TEST_CASE("bursts spread evenly, although the replicas last served different cal
                      .work = 10ms,
                      .timeout = 4s,
                      .method = method,
-                     .safety = rpc::safety::unsafe});
+                     .idempotency = rpc::idempotency::none});
   virtual_cluster cluster(healthy_replicas(3));
   cluster.run(flows);
   CHECK(cluster.error_rate() == 0);
@@ -195,7 +195,7 @@ TEST_CASE("a link that does not come up delays only a new router's first calls, 
   CHECK(cluster.error_rate() == 0);
   CHECK(cluster.calls().front().latency < 6ms);  // one connection setup
   for (const call_record& call : cluster.calls())
-    CHECK(call.latency < (call.sent < 60ms ? options{}.affinity_patience + 10ms : 1ms));
+    CHECK(call.latency < (call.sent < 60ms ? options{}.connect_wait_timeout + 10ms : 1ms));
 }
 
 // --- Each cause of ejection is needed (decision 25) -----------------------------------------------------
@@ -207,19 +207,20 @@ TEST_CASE("ejection moves the keys of a faulty replica, which consistent hashing
   replica_fault fault;
   SUBCASE("consecutive failures") {
     fault = {.code = code::internal};
-    without.balance.ejection.failures_max = 1'000'000;
+    without.balancing.outlier_detection.consecutive_failures = 1'000'000;
   }
   SUBCASE("success rate") {
     fault = {.code = code::internal, .share = .3};
-    without.balance.ejection.requests_min = 1'000'000;
+    without.balancing.outlier_detection.success_rate_request_volume = 1'000'000;
   }
   SUBCASE("slowness") {
     fault = {.work_factor = 50};
-    without.balance.ejection.slow_factor = 1e6;
+    without.balancing.outlier_detection.slow_factor = 1e6;
   }
   const auto failed_or_slow = [&](const options& config) {
     virtual_cluster cluster(replicas_with(fault, 1, 5), 5, config);
-    cluster.run({{.rate = 50, .end = 120s, .work = 5ms, .safety = rpc::safety::unsafe, .keys = 1000}});
+    cluster.run(
+        {{.rate = 50, .end = 120s, .work = 5ms, .idempotency = rpc::idempotency::none, .keys = 1000}});
     return cluster.share_of([](const call_record& call) { return call.failed || call.latency > 100ms; });
   };
   const double with_cause = failed_or_slow(with);

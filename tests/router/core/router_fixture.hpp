@@ -46,37 +46,38 @@ class router_fixture {
     }
   }
 
-  call_spec spec(rpc::safety safety = rpc::safety::unsafe, duration timeout = 1s) const {
+  call_spec spec(rpc::idempotency idempotency = rpc::idempotency::none, duration timeout = 1s) const {
     call_spec it;
     it.trace = {.high = 1, .low = mix(++begun)};
-    it.level = it.trace.level(0);
+    it.shedding_priority = it.trace.shedding_priority(0);
     it.service = echo;
-    it.traits.safety = safety;
+    it.traits.idempotency = idempotency;
     it.deadline = now + timeout;
     return it;
   }
   mutable std::uint64_t begun = 0;
-  call_id call(rpc::safety safety = rpc::safety::unsafe, duration timeout = 1s) {
-    return core.begin(spec(safety, timeout), now, out);
+  call_id call(rpc::idempotency idempotency = rpc::idempotency::none, duration timeout = 1s) {
+    return core.begin(spec(idempotency, timeout), now, out);
   }
 
   void answer(attempt_id attempt, troupe::code code = code::ok, const rpc::load_report* load = nullptr) {
-    core.answered(attempt, {retry::attempt_outcome::answered, code, {}, load}, now, out);
+    core.answered(attempt, {retry::attempt_outcome::responded, code, {}, load}, now, out);
   }
   void refuse(attempt_id attempt, troupe::code code, std::string_view text = "overloaded") {
-    core.answered(attempt, {retry::attempt_outcome::refused, code, text, nullptr}, now, out);
+    core.answered(attempt, {retry::attempt_outcome::rejected, code, text, nullptr}, now, out);
   }
   /// It met as many others as it was told to.
   void bounce(attempt_id attempt, const rpc::load_report& met) {
     core.answered(
-        attempt, {retry::attempt_outcome::bounced, code::unavailable, "fuller than its caller thought", &met},
-        now, out);
+        attempt,
+        {retry::attempt_outcome::redirected, code::unavailable, "fuller than its caller thought", &met}, now,
+        out);
   }
   /// As an overloaded replica does that sees the others overloaded, too.
   void refuse_for_good(attempt_id attempt) {
     core.answered(attempt,
-                  {retry::attempt_outcome::refused, code::resource_exhausted, "overloaded", nullptr,
-                   rpc::advice::do_not_retry},
+                  {retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded", nullptr,
+                   rpc::retry_advice::do_not_retry},
                   now, out);
   }
 
@@ -106,7 +107,7 @@ class router_fixture {
     TROUPE_INVARIANT(!found.empty());
     return found.back();
   }
-  std::size_t transmits() const { return all<transmit>().size(); }
+  std::size_t transmits() const { return all<send_attempt>().size(); }
   std::size_t finishes() const { return all<finish>().size(); }
 };
 
@@ -116,7 +117,7 @@ inline void know_replicas(router_fixture& it, int count) {
   for (int i = 0; i < 20 * count; ++i) {
     it.call();
     it.pass(1ms);
-    it.answer(it.last<transmit>().attempt);
+    it.answer(it.last<send_attempt>().attempt);
   }
   it.out.clear();
 }

@@ -1,7 +1,7 @@
 // Random schedules over the router: whatever nodes, links and replicas do, the promises to callers hold.
 //
-// Each seed is one life of one router: calls of every safety, criticality and hedging, answers, refusals of
-// every kind (for overload, for bouncing, with and without the advice not to retry), broken, silent and
+// Each seed is one life of one router: calls of every idempotency, criticality and hedging, answers, refusals
+// of every kind (for overload, for bouncing, with and without the advice not to retry), broken, silent and
 // congested links, nodes that come, drain, restart and go, and time that passes. An observer that knows only
 // the actions checks the promises. TROUPE_SEEDS says how many seeds (default 200); TROUPE_SEED runs a single
 // one.
@@ -22,7 +22,7 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 using retry::attempt_outcome;
-using rpc::safety;
+using rpc::idempotency;
 
 std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
   const char* text = std::getenv(name);
@@ -31,10 +31,10 @@ std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
 
 options settings_of(std::uint64_t seed) {
   options it;
-  it.calls_max = seed % 5 == 0 ? 20 : 1000;
-  it.retry.attempts_max = 1 + static_cast<std::uint32_t>(seed % 8);
-  it.retry.budget_initial = static_cast<double>(seed % 7) * 5;
-  it.retry.budget_max = it.retry.budget_initial + 20;
+  it.max_calls = seed % 5 == 0 ? 20 : 1000;
+  it.retry.max_attempts = 1 + static_cast<std::uint32_t>(seed % 8);
+  it.retry.initial_budget = static_cast<double>(seed % 7) * 5;
+  it.retry.max_budget = it.retry.initial_budget + 20;
   it.policy = static_cast<balancing::policy_kind>(seed % balancing::policy_kinds().size());
   return it;
 }
@@ -55,10 +55,10 @@ class schedule {
     settle();
     const auto& counted = it_.core.counted();
     into.hedges += counted.hedges;
-    into.backups += counted.backups;
+    into.backups += counted.stall_hedges;
     into.failovers += counted.failovers;
     into.throttled += counted.throttled;
-    into.bounced += counted.bounced;
+    into.bounced += counted.redirects;
     for (const auto& [id, call] : calls_) {
       into.told += call.told;
       into.excused += !call.excused.empty();
@@ -101,7 +101,7 @@ class schedule {
     }
     observe();
     if (random_.below(3) == 0) {
-      pass(duration{static_cast<std::int64_t>(random_.unit() * (refuses_most() ? 8e6 : 40e6))});
+      pass(duration{static_cast<std::int64_t>(random_.uniform() * (refuses_most() ? 8e6 : 40e6))});
     }
   }
 
@@ -158,17 +158,17 @@ class schedule {
   }
 
   void begin() {
-    call_spec spec = it_.spec(static_cast<safety>(random_.below(3)),
-                              duration{static_cast<std::int64_t>(random_.unit() * 400e6) - 1'000'000});
+    call_spec spec = it_.spec(static_cast<idempotency>(random_.below(3)),
+                              duration{static_cast<std::int64_t>(random_.uniform() * 400e6) - 1'000'000});
     spec.method.ordinal =
         static_cast<std::uint16_t>(random_.below(refuses_most() ? 2 : 40));  // throttled per method
     spec.traits.hedge = static_cast<rpc::hedging>(random_.below(2));
     spec.traits.criticality = static_cast<rpc::criticality>(random_.below(3));
     if (random_.below(4) == 0) spec.affinity = random_();
-    if (random_.below(10) == 0) spec.only = node_number(any_node());
+    if (random_.below(10) == 0) spec.pinned_node = node_number(any_node());
     const call_id call = it_.core.begin(spec, it_.now, it_.out);
     REQUIRE_FALSE(calls_.contains(call));
-    REQUIRE(router_core::slot_of(call) < settings_.calls_max);
+    REQUIRE(router_core::slot_of(call) < settings_.max_calls);
     calls_[call].spec = spec;
     ++begun_;
     hedgeable_ += spec.traits.hedge == rpc::hedging::on;
@@ -186,11 +186,11 @@ class schedule {
     // The router hears of an attempt that it has given up on, too: a late answer.
     if (dice < 6) {
       open_.erase(chosen);
-      call.attempts[attempt] = attempt_outcome::answered;
+      call.attempts[attempt] = attempt_outcome::responded;
       answer(attempt, dice < 4 ? code::ok : code::internal);
     } else if (dice == 6 && !call.bounced && call.may_bounce.contains(attempt)) {
       open_.erase(chosen);
-      call.attempts[attempt] = attempt_outcome::bounced;
+      call.attempts[attempt] = attempt_outcome::redirected;
       call.bounced = true;
       rpc::load_report load;
       load.in_flight = 20 + random_.below(20);
@@ -198,7 +198,7 @@ class schedule {
       it_.bounce(attempt, load);
     } else if (dice < 8) {
       open_.erase(chosen);
-      call.attempts[attempt] = attempt_outcome::refused;
+      call.attempts[attempt] = attempt_outcome::rejected;
       refuse(call, attempt, dice == 6);
     } else {
       open_.erase(chosen);
@@ -249,28 +249,28 @@ class schedule {
 
   void observe() {
     for (const action& each : it_.out) {
-      if (const auto* sent = std::get_if<transmit>(&each)) observe_transmit(*sent);
+      if (const auto* sent = std::get_if<send_attempt>(&each)) observe_transmit(*sent);
       if (const auto* done = std::get_if<finish>(&each)) observe_finish(*done);
-      if (const auto* off = std::get_if<withdraw>(&each)) {
+      if (const auto* off = std::get_if<cancel_attempt>(&each)) {
         REQUIRE(calls_.at(router_core::call_of(off->attempt)).attempts.contains(off->attempt));
       }
     }
     it_.out.clear();
     const auto& counted = it_.core.counted();
     const double seconds = to_seconds(it_.now - born_);
-    const double granted = settings_.retry.budget_initial +
-                           settings_.retry.budget_per_call * static_cast<double>(begun_) +
+    const double granted = settings_.retry.initial_budget +
+                           settings_.retry.budget_ratio * static_cast<double>(begun_) +
                            settings_.retry.budget_per_second * seconds;
     // Of a call's failovers, one may be free.
-    REQUIRE(static_cast<double>(counted.backups) <= granted + 1e-6);
+    REQUIRE(static_cast<double>(counted.stall_hedges) <= granted + 1e-6);
     REQUIRE(it_.core.retry_budget(it_.echo, it_.now) >= -1e-9);
     REQUIRE(static_cast<double>(counted.hedges) <=
-            1 + settings_.retry.hedges_per_call * static_cast<double>(hedgeable_) + 1e-6);
-    REQUIRE(static_cast<double>(counted.backups + counted.hedges + counted.failovers) <=
+            1 + settings_.retry.hedge_budget_ratio * static_cast<double>(hedgeable_) + 1e-6);
+    REQUIRE(static_cast<double>(counted.stall_hedges + counted.hedges + counted.failovers) <=
             granted + static_cast<double>(begun_) + 1e-6);
   }
 
-  void observe_transmit(const transmit& sent) {
+  void observe_transmit(const send_attempt& sent) {
     seen_call& call = calls_.at(sent.call);
     REQUIRE_FALSE(call.ended);
     REQUIRE(sent.remaining > 0s);
@@ -278,31 +278,31 @@ class schedule {
     REQUIRE(router_core::call_of(sent.attempt) == sent.call);
     REQUIRE(sent.number >= 1);
     REQUIRE(sent.number <= 15);
-    if (call.spec.only) REQUIRE(sent.to == call.spec.only);
+    if (call.spec.pinned_node) REQUIRE(sent.to == call.spec.pinned_node);
     // An id is used again only when no answer to it can come any more.
     if (call.attempts.contains(sent.attempt))
       REQUIRE((call.attempts[sent.attempt] == attempt_outcome::never_sent ||
-               call.attempts[sent.attempt] == attempt_outcome::bounced ||
+               call.attempts[sent.attempt] == attempt_outcome::redirected ||
                call.excused.contains(sent.attempt)));
     call.excused.erase(sent.attempt);
     // No unsafe repeat: whatever was sent before came back unexecuted.
-    if (call.spec.traits.safety == safety::unsafe)
+    if (call.spec.traits.idempotency == idempotency::none)
       for (const auto& [id, reached] : call.attempts)
-        REQUIRE((reached == attempt_outcome::never_sent || reached == attempt_outcome::refused ||
-                 reached == attempt_outcome::bounced));
+        REQUIRE((reached == attempt_outcome::never_sent || reached == attempt_outcome::rejected ||
+                 reached == attempt_outcome::redirected));
     // Once a call, and its first attempt only; pinned, never.
-    if (sent.bounce_at > 0) {
+    if (sent.redirect_threshold > 0) {
       REQUIRE(call.attempts.empty());
-      REQUIRE_FALSE(call.spec.only);
+      REQUIRE_FALSE(call.spec.pinned_node);
       call.may_bounce.insert(sent.attempt);
     }
     call.attempts[sent.attempt] = attempt_outcome::lost;
     std::uint32_t reached = 0;
     for (const auto& [id, how] : call.attempts)
-      reached +=
-          how != attempt_outcome::never_sent && how != attempt_outcome::bounced && !call.excused.contains(id);
+      reached += how != attempt_outcome::never_sent && how != attempt_outcome::redirected &&
+                 !call.excused.contains(id);
     // One more where all that were reached fell silent.
-    REQUIRE(reached <= settings_.retry.attempts_max + (settings_.retry.attempts_max > 1 ? 1 : 0));
+    REQUIRE(reached <= settings_.retry.max_attempts + (settings_.retry.max_attempts > 1 ? 1 : 0));
     open_[sent.attempt] = {sent.call, sent.to};
   }
 
@@ -312,14 +312,14 @@ class schedule {
     call.ended = true;
     if (done.winner) {
       REQUIRE(router_core::call_of(done.winner) == done.call);
-      REQUIRE(call.attempts.at(done.winner) == attempt_outcome::answered);
+      REQUIRE(call.attempts.at(done.winner) == attempt_outcome::responded);
     } else {
       REQUIRE(done.failure.code != code::ok);
-      REQUIRE_FALSE(done.failure.text.empty());
+      REQUIRE_FALSE(done.failure.message.empty());
       const bool is_throttled =
-          done.failure.text.find("client_throttle") != std::string::npos ||
-          done.failure.text.find("no replica is likely to have more room") != std::string::npos;
-      REQUIRE((done.advice == rpc::advice::do_not_retry) == (call.told || is_throttled));
+          done.failure.message.find("client_throttle") != std::string::npos ||
+          done.failure.message.find("no replica is likely to have more room") != std::string::npos;
+      REQUIRE((done.advice == rpc::retry_advice::do_not_retry) == (call.told || is_throttled));
     }
   }
 

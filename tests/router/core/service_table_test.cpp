@@ -52,7 +52,7 @@ TEST_CASE("the policy of a service can be changed while running") {
   std::vector<node_id> order;
   for (int i = 0; i < 6; ++i) {
     it.call();
-    order.push_back(it.last<transmit>().to);
+    order.push_back(it.last<send_attempt>().to);
   }
   CHECK(order[0] == order[3]);
   CHECK(order[1] == order[4]);
@@ -104,7 +104,7 @@ TEST_CASE("a service's weights are its own, and can be changed while it runs") {
   const auto wrong = it.core.set_options("test.Echo", {balancing::policy_kind::random, {{"lod", 1}}});
   REQUIRE_FALSE(wrong);
   CHECK(wrong.error().code == code::invalid_argument);
-  CHECK(wrong.error().text.find("There are: barred, cost") != std::string::npos);
+  CHECK(wrong.error().message.find("There are: ejected, cost") != std::string::npos);
   CHECK(it.core.explain(it.echo, it.now).policy == "dynamic_score");               // nothing has changed
   CHECK_FALSE(it.core.set_options("test.Echo", {std::nullopt, {{"cost", 100}}}));  // barred would not bar
   CHECK(it.core.set_options("test.Nothing", {}).error().code == code::not_found);
@@ -137,7 +137,7 @@ TEST_CASE("times are told of the groups of methods that were measured") {
     spec.method.ordinal = 3;
     parts.out.clear();
     parts.calls.begin(spec, parts.now, parts.out);
-    const auto sent = all_of<transmit>(parts.out);
+    const auto sent = all_of<send_attempt>(parts.out);
     parts.now += 20ms;
     parts.calls.answered(sent.at(0).attempt, {}, parts.now, parts.out);
   }
@@ -157,7 +157,7 @@ TEST_CASE("an explanation tells whose turn it is, and takes nobody's") {
       const auto told = it.core.explain(it.echo, it.now);
       (void)it.call();
       for (const auto& each : told.candidates)
-        CHECK(each.next == (each.node == it.last<transmit>().to ? 1 : 0));
+        CHECK(each.pick_probability == (each.node == it.last<send_attempt>().to ? 1 : 0));
     }
   }
 }
@@ -175,7 +175,7 @@ TEST_CASE(
       fixture.out.clear();
       fixture.core.begin(spec, fixture.now, fixture.out);
       fixture.pass(latency);
-      fixture.answer(fixture.last<transmit>().attempt);
+      fixture.answer(fixture.last<send_attempt>().attempt);
     }
   const auto times = fixture.core.times_of(fixture.echo);
   const auto totals = fixture.core.accounts(fixture.now).at(0).methods;

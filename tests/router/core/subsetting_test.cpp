@@ -26,7 +26,7 @@ std::set<node_id> linked(const router_fixture& on) {
   std::set<node_id> to;
   for (const action& each : on.out) {
     if (const auto* it = std::get_if<dial>(&each)) to.insert(it->to);
-    if (const auto* it = std::get_if<hang_up>(&each)) to.erase(it->to);
+    if (const auto* it = std::get_if<disconnect>(&each)) to.erase(it->to);
   }
   return to;
 }
@@ -42,7 +42,7 @@ void connect_all(router_fixture& on) {
 }
 
 router_fixture& answer_last(router_fixture& on) {
-  on.answer(on.last<transmit>().attempt);
+  on.answer(on.last<send_attempt>().attempt);
   return on;
 }
 
@@ -59,10 +59,10 @@ TEST_CASE("of a service with many replicas, a router dials as many as its apertu
     it.call();
     answer_last(it);
   }
-  for (const auto& sent : it.all<transmit>()) CHECK(linked(it).contains(sent.to));
+  for (const auto& sent : it.all<send_attempt>()) CHECK(linked(it).contains(sent.to));
   it.pass(5min);
   CHECK(linked(it).size() == 10);
-  CHECK(it.all<hang_up>().empty());
+  CHECK(it.all<disconnect>().empty());
 }
 
 TEST_CASE("an aperture of 0, and one that is not reached, mean everybody; so does being the only caller") {
@@ -129,9 +129,9 @@ TEST_CASE("a link that leaves the window is let go only when nothing is under wa
   it.appear(it.view(1000, "test.Front"));
   it.appear(1);
   it.appear(2);
-  const call_id waiting = it.call(rpc::safety::unsafe, 1min);
+  const call_id waiting = it.call(rpc::idempotency::none, 1min);
   connect_all(it);
-  const node_id first = it.last<transmit>().to;
+  const node_id first = it.last<send_attempt>().to;
   // More callers appear, until the window has moved to the other replica.
   for (int i = 1; i < 60 && linked(it).size() < 2; ++i) {
     it.appear(it.view(1000 + i, "test.Front"));
@@ -140,12 +140,12 @@ TEST_CASE("a link that leaves the window is let go only when nothing is under wa
   REQUIRE(linked(it).size() == 2);
   connect_all(it);
   it.pass(2s);
-  CHECK(it.all<hang_up>().empty());
+  CHECK(it.all<disconnect>().empty());
   answer_last(it);
   CHECK(it.last<finish>().call == waiting);
   it.pass(3s);
-  REQUIRE(it.all<hang_up>().size() == 1);
-  CHECK(it.last<hang_up>().to == first);
+  REQUIRE(it.all<disconnect>().size() == 1);
+  CHECK(it.last<disconnect>().to == first);
   // That its connection ends is what was wanted: no failure, no dial.
   const auto dials = it.all<dial>().size();
   it.core.link_down(first, "closed", it.now, it.out);
@@ -164,23 +164,23 @@ TEST_CASE(
   int outside = 1;
   while (linked(it).contains(node_number(outside))) ++outside;
   call_spec spec = it.spec();
-  spec.only = node_number(outside);
+  spec.pinned_node = node_number(outside);
   it.core.begin(spec, it.now, it.out);
   CHECK(it.last<dial>().to == node_number(outside));
   it.up(outside);
-  CHECK(it.last<transmit>().to == node_number(outside));
+  CHECK(it.last<send_attempt>().to == node_number(outside));
   answer_last(it);
   it.pass(50s);
-  CHECK(it.all<hang_up>().empty());
+  CHECK(it.all<disconnect>().empty());
   it.pass(15s);
-  CHECK(it.last<hang_up>().to == node_number(outside));
+  CHECK(it.last<disconnect>().to == node_number(outside));
 }
 
 TEST_CASE("a call for one node makes a link to that node, not to its service's others") {
   router_fixture it;
   for (int i = 1; i <= 5; ++i) it.appear(i);
   call_spec spec = it.spec();
-  spec.only = node_number(3);
+  spec.pinned_node = node_number(3);
   it.core.begin(spec, it.now, it.out);
   REQUIRE(it.all<dial>().size() == 1);
   CHECK(it.last<dial>().to == node_number(3));
@@ -189,14 +189,14 @@ TEST_CASE("a call for one node makes a link to that node, not to its service's o
 TEST_CASE("a call for one node that comes before the news of that node gets its link with the news") {
   router_fixture it;
   call_spec spec = it.spec();
-  spec.only = node_number(3);
+  spec.pinned_node = node_number(3);
   it.core.begin(spec, it.now, it.out);
   CHECK(it.all<dial>().empty());
   it.pass(50ms);
   it.appear(3);
   REQUIRE(it.all<dial>().size() == 1);
   it.up(3);
-  CHECK(it.last<transmit>().to == node_number(3));
+  CHECK(it.last<send_attempt>().to == node_number(3));
 }
 
 TEST_CASE("a key's owner is the same whatever the aperture, and gets its link when a call needs it") {
@@ -218,7 +218,7 @@ TEST_CASE("a key's owner is the same whatever the aperture, and gets its link wh
       spec.affinity = key;
       each->core.begin(spec, each->now, each->out);
       connect_all(*each);
-      owner[n++] = each->last<transmit>().to;
+      owner[n++] = each->last<send_attempt>().to;
       answer_last(*each);
     }
     CHECK(owner[0] == owner[1]);
@@ -229,7 +229,7 @@ TEST_CASE("when nobody in the window can be reached, others are tried") {
   router_fixture it(narrow(2));
   surround(it);
   for (int i = 1; i <= 30; ++i) it.appear(i);
-  const auto waiting = it.call(rpc::safety::unsafe, 5s);
+  const auto waiting = it.call(rpc::idempotency::none, 5s);
   const auto window = it.all<dial>();
   REQUIRE(window.size() == 2);
   for (const dial& each : window) it.core.link_down(each.to, "refused", it.now, it.out);
@@ -237,14 +237,14 @@ TEST_CASE("when nobody in the window can be reached, others are tried") {
   const auto dials = it.all<dial>();
   REQUIRE(dials.size() > 2);
   it.core.link_up(dials.back().to, it.now, it.out);
-  CHECK(it.all<transmit>().front().call == waiting);
+  CHECK(it.all<send_attempt>().front().call == waiting);
 }
 
 TEST_CASE("the aperture of one service is read, written and changed while running") {
   const auto read = parse_service_options("test.Echo:aperture=7,policy=random");
   REQUIRE(read);
   CHECK(read->options.aperture == 7u);
-  CHECK(to_text(*read) == "test.Echo:policy=random,aperture=7");
+  CHECK(format_service_options(*read) == "test.Echo:policy=random,aperture=7");
   CHECK_FALSE(parse_service_options("test.Echo:aperture=many"));
   router_fixture it(narrow(0));
   surround(it);
@@ -297,8 +297,8 @@ TEST_CASE("whoever is reached out to is needed for a minute") {
   parts.links.link_up(node_number(1), parts.now);
   CHECK(parts.links.next_deadline() == parts.now + 1min);
   parts.links.tick(parts.now + 1min - 1ns, parts.out);
-  CHECK(all_of<hang_up>(parts.out).empty());
+  CHECK(all_of<disconnect>(parts.out).empty());
   parts.links.tick(parts.now + 1min, parts.out);
-  CHECK(all_of<hang_up>(parts.out).size() == 1);
+  CHECK(all_of<disconnect>(parts.out).size() == 1);
   CHECK(node.link == link_state::idle);
 }

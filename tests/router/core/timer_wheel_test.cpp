@@ -28,11 +28,11 @@ TEST_CASE("the timer wheel agrees with a sorted map over random use") {
         model.erase(index);
       } else {
         const auto far = random.below(10) == 0 ? 20'000'000'000. : 20'000'000.;
-        model[index] = now + duration{static_cast<std::int64_t>(random.unit() * far)};
+        model[index] = now + duration{static_cast<std::int64_t>(random.uniform() * far)};
         wheel.arm(index, model[index]);
       }
       if (random.below(3) != 0) continue;
-      const duration pass{static_cast<std::int64_t>(random.unit() * (random.below(50) == 0 ? 9e9 : 5e6))};
+      const duration pass{static_cast<std::int64_t>(random.uniform() * (random.below(50) == 0 ? 9e9 : 5e6))};
       // Nothing may be due before the next deadline.
       const time_point next = wheel.next_deadline();
       for (const auto& [who, due] : model) REQUIRE(next <= due + 1ms);

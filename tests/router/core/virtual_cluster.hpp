@@ -28,7 +28,7 @@ struct call_flow {
   duration wait{0};  // follows the work, with the handler suspended
   duration timeout = 2s;
   std::uint16_t method = 0;
-  rpc::safety safety = rpc::safety::idempotent;
+  rpc::idempotency idempotency = rpc::idempotency::idempotent;
   std::uint32_t first_key = 0, keys = 0;  // affinity keys; none if `keys` is 0
   troupe::code code = code::ok;           // the response of a healthy replica
 };
@@ -130,7 +130,7 @@ class virtual_cluster {
   };
   struct request {
     std::size_t client = 0, record = 0;
-    transmit sent;
+    send_attempt sent;
     time_point arrived{};
   };
   struct server {
@@ -150,7 +150,7 @@ class virtual_cluster {
     call_record record{.flow = flow, .sent = now_ - start};
     call_spec spec{.service = service_, .deadline = now_ + flow.timeout};
     spec.method.ordinal = flow.method;
-    spec.traits.safety = flow.safety;
+    spec.traits.idempotency = flow.idempotency;
     if (flow.keys > 0) spec.affinity = record.key = mix(flow.first_key + random_.below(flow.keys) + 1);
     clients_[index].records[clients_[index].core->begin(spec, now_, actions_).value] = calls_.size();
     calls_.push_back(record);
@@ -160,7 +160,7 @@ class virtual_cluster {
   void perform_actions(std::size_t index) {
     client& caller = clients_[index];
     for (const action& next : std::exchange(actions_, {})) {
-      if (const auto* sent = std::get_if<transmit>(&next)) {
+      if (const auto* sent = std::get_if<send_attempt>(&next)) {
         const request message{index, caller.records.at(sent->call.value), *sent, now_ + one_way};
         calls_[message.record].replica = index_of(sent->to);
         after(one_way, [this, message] { receive(message); });
@@ -215,9 +215,9 @@ class virtual_cluster {
 
   void receive(const request& message) {
     server& replica = replicas_[index_of(message.sent.to)];
-    const std::uint32_t limit = message.sent.bounce_at;
+    const std::uint32_t limit = message.sent.redirect_threshold;
     if (limit > 0 && replica.queue.size() > 1 && replica.queue.size() >= limit)
-      return respond(message, retry::attempt_outcome::bounced, code::unavailable,
+      return respond(message, retry::attempt_outcome::redirected, code::unavailable,
                      load_of(replica, message.client));
     ++replica.in_flight[message.client];
     replica.queue.push_back(message);
@@ -229,7 +229,7 @@ class virtual_cluster {
     const call_flow& flow = calls_[message.record].flow;
     const bool faulty = now_ - start >= replica.fault.begin && now_ - start < replica.fault.end;
     const replica_fault fault = faulty ? replica.fault : replica_fault{};
-    const bool fails = fault.code != code::ok && random_.unit() < fault.share;
+    const bool fails = fault.code != code::ok && random_.uniform() < fault.share;
     const rpc::time_spent spent{
         .waited = now_ - message.arrived,
         .worked = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor),
@@ -245,7 +245,7 @@ class virtual_cluster {
         load.suspended = --replica.suspended;
         load.spent = spent;
         --replica.in_flight[message.client];
-        respond(message, retry::attempt_outcome::answered, status, load);
+        respond(message, retry::attempt_outcome::responded, status, load);
       });
       if (!replica.queue.empty()) execute_next(replica);
     });

@@ -15,52 +15,54 @@ using namespace troupe::retry;
 using namespace troupe::rpc;
 
 constexpr time_point start{1000s};
-constexpr safety all_safeties[] = {safety::unsafe, safety::idempotent, safety::read_only};
+constexpr idempotency all_safeties[] = {idempotency::none, idempotency::idempotent, idempotency::read_only};
 
 }  // namespace
 
 TEST_CASE("an attempt that never left is repeated at once, whatever the method") {
-  for (safety each : all_safeties)
+  for (idempotency each : all_safeties)
     CHECK(decide(attempt_outcome::never_sent, each) == retry_decision::at_once);
 }
 
 TEST_CASE("a refusal fails over free once, whatever the method") {
-  for (safety each : all_safeties) CHECK(decide(attempt_outcome::refused, each) == retry_decision::free_once);
+  for (idempotency each : all_safeties)
+    CHECK(decide(attempt_outcome::rejected, each) == retry_decision::free_once);
 }
 
 TEST_CASE("an answer is final, whatever the method") {
-  for (safety each : all_safeties)
-    CHECK(decide(attempt_outcome::answered, each) == retry_decision::final_answer);
+  for (idempotency each : all_safeties)
+    CHECK(decide(attempt_outcome::responded, each) == retry_decision::final_answer);
 }
 
 TEST_CASE("what may have been executed is repeated from the budget when the method is declared safe") {
-  CHECK(decide(attempt_outcome::lost, safety::idempotent) == retry_decision::from_budget);
-  CHECK(decide(attempt_outcome::lost, safety::read_only) == retry_decision::from_budget);
+  CHECK(decide(attempt_outcome::lost, idempotency::idempotent) == retry_decision::from_budget);
+  CHECK(decide(attempt_outcome::lost, idempotency::read_only) == retry_decision::from_budget);
 }
 
 TEST_CASE(
-    "what may have been executed is never repeated when the method is unsafe or its safety is unknown") {
-  CHECK(decide(attempt_outcome::lost, safety::unsafe) == retry_decision::not_repeatable);
-  CHECK(decide(attempt_outcome::lost, static_cast<safety>(77)) == retry_decision::not_repeatable);
-  CHECK_FALSE(may_overlap(safety::unsafe));
-  CHECK_FALSE(may_overlap(static_cast<safety>(77)));
-  CHECK(may_overlap(safety::idempotent));
+    "what may have been executed is never repeated when the method is non-idempotent or its idempotency is "
+    "unknown") {
+  CHECK(decide(attempt_outcome::lost, idempotency::none) == retry_decision::not_repeatable);
+  CHECK(decide(attempt_outcome::lost, static_cast<idempotency>(77)) == retry_decision::not_repeatable);
+  CHECK_FALSE(may_overlap(idempotency::none));
+  CHECK_FALSE(may_overlap(static_cast<idempotency>(77)));
+  CHECK(may_overlap(idempotency::idempotent));
 }
 
-TEST_CASE("every safety and fate has a name") {
-  for (safety each : all_safeties) CHECK(to_string(each) != "?");
-  for (attempt_outcome each : {attempt_outcome::never_sent, attempt_outcome::refused, attempt_outcome::lost,
-                               attempt_outcome::answered})
+TEST_CASE("every idempotency and fate has a name") {
+  for (idempotency each : all_safeties) CHECK(to_string(each) != "?");
+  for (attempt_outcome each : {attempt_outcome::never_sent, attempt_outcome::rejected, attempt_outcome::lost,
+                               attempt_outcome::responded})
     CHECK(to_string(each) != "?");
   CHECK(to_string(static_cast<attempt_outcome>(9)) == "?");
-  CHECK(to_string(static_cast<safety>(9)) == "?");
+  CHECK(to_string(static_cast<idempotency>(9)) == "?");
 }
 
 TEST_CASE("the budget") {
   options settings;
-  settings.budget_initial = 2;
-  settings.budget_max = 5;
-  budget it(settings.repeats(), start);
+  settings.initial_budget = 2;
+  settings.max_budget = 5;
+  budget it(settings.retry_budget(), start);
 
   SUBCASE("starts with its initial balance and refuses when less than one is left") {
     CHECK(it.spend(start));
@@ -90,8 +92,8 @@ TEST_CASE("the budget") {
     CHECK(it.balance(start + 1h) == doctest::Approx(5));
   }
   SUBCASE("forgets what calls earned, but not what time grants") {
-    settings.budget_max = 1000;
-    budget rich(settings.repeats(), start);
+    settings.max_budget = 1000;
+    budget rich(settings.retry_budget(), start);
     for (int i = 0; i < 1000; ++i) rich.earn(start);
     CHECK(rich.balance(start) == doctest::Approx(102));
     CHECK(rich.balance(start + 5s) < 55);
@@ -172,7 +174,7 @@ TEST_CASE("the wait for a replica's return is full jitter from 5 ms up to 200 ms
 }
 
 TEST_CASE("hedges have a budget of their own: one in fifty calls, and no saving up") {
-  budget it(options{}.hedges(), start);
+  budget it(options{}.hedge_budget(), start);
   CHECK(it.spend(start));
   CHECK_FALSE(it.spend(start + 1h));
   for (int i = 0; i < 49; ++i) it.earn(start);
@@ -190,16 +192,16 @@ TEST_CASE("retry options that make no sense are refused by name") {
     options wrong;
     change(wrong);
     const auto checked = wrong.validate();
-    return !checked && checked.error().code == code::invalid_argument && !checked.error().text.empty();
+    return !checked && checked.error().code == code::invalid_argument && !checked.error().message.empty();
   };
-  CHECK(refused([](options& o) { o.attempts_max = 0; }));
-  CHECK(refused([](options& o) { o.attempts_max = 9; }));
-  CHECK(refused([](options& o) { o.budget_per_call = 1.5; }));
+  CHECK(refused([](options& o) { o.max_attempts = 0; }));
+  CHECK(refused([](options& o) { o.max_attempts = 9; }));
+  CHECK(refused([](options& o) { o.budget_ratio = 1.5; }));
   CHECK(refused([](options& o) { o.budget_per_second = -1; }));
-  CHECK(refused([](options& o) { o.budget_initial = 2000; }));
-  CHECK(refused([](options& o) { o.backoff_min = 0s; }));
-  CHECK(refused([](options& o) { o.backoff_max = 1ms; }));
-  CHECK(refused([](options& o) { o.hedges_per_call = .5; }));
-  CHECK(refused([](options& o) { o.return_min = 0s; }));
-  CHECK(refused([](options& o) { o.return_max = 1ms; }));
+  CHECK(refused([](options& o) { o.initial_budget = 2000; }));
+  CHECK(refused([](options& o) { o.min_initial_backoff = 0s; }));
+  CHECK(refused([](options& o) { o.max_initial_backoff = 1ms; }));
+  CHECK(refused([](options& o) { o.hedge_budget_ratio = .5; }));
+  CHECK(refused([](options& o) { o.initial_unavailable_backoff = 0s; }));
+  CHECK(refused([](options& o) { o.max_unavailable_backoff = 1ms; }));
 }

@@ -54,7 +54,7 @@ class storm {
 
  private:
   bool is_taken(throttle& by) {
-    if (by.refuses(criticality::normal, random_.unit(), now_)) return false;
+    if (by.refuses(criticality::normal, random_.uniform(), now_)) return false;
     by.sent(criticality::normal, now_);
     if (room_ >= 1) return room_ -= 1, true;
     by.refused(criticality::normal, now_, now_);
@@ -156,7 +156,7 @@ TEST_CASE_FIXTURE(throttle_fixture,
     int accepted = 0;
     for (int i = 0; i < 1000; ++i) {
       now += 1ms;
-      if (it.refuses(criticality::normal, random.unit(), now)) continue;
+      if (it.refuses(criticality::normal, random.uniform(), now)) continue;
       ++sent;
       if (accepted * 1000 < accepts_a_second * (i + 1)) {
         ++accepted;

@@ -116,7 +116,7 @@ TEST_CASE("an invalid rule is rejected with its expected form") {
   const auto rejects = [](const authorization_rules& rules, const std::string& message) {
     const auto parsed = authorization_policy::parse(rules);
     REQUIRE_FALSE(parsed);
-    CHECK_MESSAGE(parsed.error().text.find(message) != std::string::npos, parsed.error().text);
+    CHECK_MESSAGE(parsed.error().message.find(message) != std::string::npos, parsed.error().message);
   };
   rejects({.allow = {"shop.Payment"}}, "invalid allow rule 'shop.Payment': write 'SUBJECT: PRINCIPAL ...'");
   rejects({.allow = {"shop.Payment.*: cart-1"}}, "'cart-1' is not a principal");

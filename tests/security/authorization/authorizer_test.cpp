@@ -36,12 +36,12 @@ TEST_CASE("a denial names the principal, the method and the rule, or the option 
   const auto checked = reference::make_authorizer();
   const auto& method = *checked.find(reference::vault_id, 1);
   const peer gateway{peer::authentication::certified, "node:gateway"};
-  CHECK(checked.authorize(method, gateway, "client:low").error().text ==
+  CHECK(checked.authorize(method, gateway, "client:low").error().message ==
         "client:low may not call x.Vault.byOption: not listed in the allow rule 'x.Vault.byOption: "
         "role:clerk node:*'");
   CHECK(checked.authorize(method, gateway, "operator:ann")
             .error()
-            .text.starts_with(
+            .message.starts_with(
                 "node:gateway may not call on behalf of operator:ann; if it is a gateway, list it in "
                 "the option impersonate"));
 }

@@ -39,10 +39,11 @@ TEST_CASE("a line for programs is one object of JSON, whatever is written") {
   const std::string begin = R"({"time":"2026-06-21T00:00:00.123456Z","level":"warning","node":"cart-1",)";
   CHECK(line(log_format::json, "cart-1", "sold \"out\"\n") ==
         begin + R"("message":"sold \"out\"\n"})" + "\n");
-  CHECK(line(log_format::json, of_a_call, "sold out") ==
-        begin +
-            R"("call":"0f3c-1","trace_id":"00000000000000ab00000000000000cd","span_id":"00000000000000ef",)" +
-            R"("message":"sold out"})" + "\n");
+  CHECK(
+      line(log_format::json, of_a_call, "sold out") ==
+      begin +
+          R"("call_id":"0f3c-1","trace_id":"00000000000000ab00000000000000cd","span_id":"00000000000000ef",)" +
+          R"("message":"sold out"})" + "\n");
   CHECK(line(log_format::json, "cart-1", "a\xff") == begin + "\"message\":\"a\xef\xbf\xbd\"}\n");
 }
 

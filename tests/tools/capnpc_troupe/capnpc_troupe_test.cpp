@@ -136,24 +136,24 @@ TEST_CASE("one refused schema keeps the others of the same run from being writte
 TEST_CASE("a method's annotation goes before its interface's, which goes before the default") {
   const output_folder scratch;
   const auto made = compile_text(scratch, R"(
-interface Cart $Troupe.service("c") $Troupe.timeout("2m") $Troupe.safety(idempotent)
+interface Cart $Troupe.service("c") $Troupe.timeout("2m") $Troupe.idempotency(idempotent)
     $Troupe.criticality(sheddable) $Troupe.hedge(true) {
   inherits @0 ();
-  differs @1 () $Troupe.timeout("250us") $Troupe.safety(unsafe) $Troupe.criticality(critical)
+  differs @1 () $Troupe.timeout("250us") $Troupe.idempotency(none) $Troupe.criticality(critical)
       $Troupe.hedge(false);
 }
 interface Silent $Troupe.service("s") { silent @0 (); }
 )");
   REQUIRE(made.errors == "");
   const auto header = read(scratch.out() / "cart.troupe.hpp");
-  CHECK(header.find("/// inherits @0, idempotent, within 2 m\n") != header.npos);
-  CHECK(header.find("/// differs @1, unsafe, within 250 us\n") != header.npos);
-  CHECK(header.find("/// silent @0, unsafe, within 1 s\n") != header.npos);
+  CHECK(header.find("/// inherits @0, idempotency idempotent, within 2 m\n") != header.npos);
+  CHECK(header.find("/// differs @1, idempotency none, within 250 us\n") != header.npos);
+  CHECK(header.find("/// silent @0, idempotency none, within 1 s\n") != header.npos);
   const auto source = read(scratch.out() / "cart.troupe.cpp");
   CHECK(source.find(R"(.name = "inherits",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::idempotent;
+       traits.idempotency = ::troupe::rpc::idempotency::idempotent;
        traits.hedge = ::troupe::rpc::hedging::on;
        traits.criticality = ::troupe::rpc::criticality::sheddable;
        traits.timeout = ::std::chrono::seconds(120);
@@ -183,14 +183,14 @@ TEST_CASE("a superclass's annotations count for its methods, not its heir's") {
   const output_folder scratch;
   const auto made = compile_text(scratch, R"(
 interface Base $Troupe.timeout("5s") { base @0 (); }
-interface Heir extends(Base) $Troupe.service("h") $Troupe.timeout("7s") $Troupe.safety(readOnly) {
+interface Heir extends(Base) $Troupe.service("h") $Troupe.timeout("7s") $Troupe.idempotency(readOnly) {
   own @0 ();
 }
 )");
   REQUIRE(made.errors == "");
   const auto header = read(scratch.out() / "cart.troupe.hpp");
-  CHECK(header.find("/// base @0, unsafe, within 5 s\n") != header.npos);
-  CHECK(header.find("/// own @0, readOnly, within 7 s\n") != header.npos);
+  CHECK(header.find("/// base @0, idempotency none, within 5 s\n") != header.npos);
+  CHECK(header.find("/// own @0, idempotency readOnly, within 7 s\n") != header.npos);
 }
 
 TEST_CASE("a service may hold an interface that is none") {

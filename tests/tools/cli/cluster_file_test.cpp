@@ -53,7 +53,7 @@ working_directory = "data/{name}"
 env = { DATABASE = "a-{n}" }
 )");
   const auto read = read_cluster_file(here.path());
-  REQUIRE_MESSAGE(read, read.error().text);
+  REQUIRE_MESSAGE(read, read.error().message);
   const auto& group = read->groups[0];
   CHECK(group.arguments ==
         std::vector<std::string>{"--zone", "eu/a", "--config", (here.path() / "own.toml").string()});
@@ -74,7 +74,7 @@ name = 'a'
 run = '/bin/sh'
 )");
   const auto read = read_cluster_file(here.path());
-  REQUIRE_MESSAGE(read, read.error().text);
+  REQUIRE_MESSAGE(read, read.error().message);
   CHECK(read->services == std::vector<std::string>{"shop.Cart:policy=consistent_hash,cost=2,load=0.8",
                                                    "shop.Payment:policy=random"});
 }
@@ -89,7 +89,7 @@ TEST_CASE("a cluster is private unless its file says otherwise") {
   CHECK_FALSE(read("")->insecure);
   CHECK_FALSE(read("insecure = false\n")->insecure);
   CHECK(read("insecure = true\n")->insecure);
-  CHECK(read("insecure = 'yes'\n").error().text.find("line 3, column 12: insecure is true or false") !=
+  CHECK(read("insecure = 'yes'\n").error().message.find("line 3, column 12: insecure is true or false") !=
         std::string::npos);
 }
 
@@ -102,7 +102,7 @@ TEST_CASE("rules of a cluster go to every node, and need certificates") {
   };
   const std::string rules = "allow = ['shop.Payment.*: role:clerk']\nroles = ['clerk: client:ann']\n";
   const auto sound = read("certificates = true\n" + rules);
-  REQUIRE_MESSAGE(sound, sound.error().text);
+  REQUIRE_MESSAGE(sound, sound.error().message);
   CHECK(sound->certificates);
   CHECK(sound->groups.at(0).arguments ==
         std::vector<std::string>{
@@ -111,7 +111,7 @@ TEST_CASE("rules of a cluster go to every node, and need certificates") {
   const auto says = [&](const std::string& cluster, const char* what) {
     const auto refused = read(cluster);
     REQUIRE_FALSE(refused);
-    CHECK_MESSAGE(refused.error().text.find(what) != std::string::npos, refused.error().text);
+    CHECK_MESSAGE(refused.error().message.find(what) != std::string::npos, refused.error().message);
   };
   says(rules, "line 3, column 9: rules need to know who calls: write certificates = true");
   says("certificates = true\nallow = ['shop.Payment']\n",
@@ -150,7 +150,7 @@ TEST_CASE("an error names the file, the line, and what to write") {
       {"name = 'shop'\n", "line 1, column 1", "'name' means nothing here; there are cluster, service, node"},
       {"[service.'a']\npolicy = 'best'\n", "line 2, column 10",
        "\"best\" is no balancing policy. There are: "},
-      {"[service.'a']\nweights = { cost = 99 }\n", "line 2, column 11", "balance.weight.barred"},
+      {"[service.'a']\nweights = { cost = 99 }\n", "line 2, column 11", "balancing.weight.ejected"},
       {"[cluster]\nname = 'shop'\n", ": ", "there is no [[node]]"},
       {"cluster = 'shop'\n", "line 1", "write [cluster]"},
       {"[options]\nlog_fromat = 'json'\n", "line 2", "log_format"},
@@ -187,7 +187,7 @@ TEST_CASE("an error names the file, the line, and what to write") {
     const auto file = here.write("cluster.toml", bad.text);
     const auto read = read_cluster_file(file);
     REQUIRE_FALSE(read);
-    const auto& said = read.error().text;
+    const auto& said = read.error().message;
     CAPTURE(said);
     CHECK(said.find(file.string()) == 0);
     CHECK(said.find(bad.where) != std::string::npos);
@@ -200,5 +200,5 @@ TEST_CASE("a file that is not there is not found, by its name") {
   const auto read = read_cluster_file(here.path());
   REQUIRE_FALSE(read);
   CHECK(read.error().code == troupe::code::not_found);
-  CHECK(read.error().text.find((here.path() / "cluster.toml").string()) != std::string::npos);
+  CHECK(read.error().message.find((here.path() / "cluster.toml").string()) != std::string::npos);
 }

@@ -131,7 +131,7 @@ TEST_CASE("replicas come and go") {
   CHECK(it.made->groups().front().replicas == 3);
   const auto nobody = it.made->add("two");
   REQUIRE_FALSE(nobody);
-  CHECK(nobody.error().text == "cluster test has no group 'two'; there are one");
+  CHECK(nobody.error().message == "cluster test has no group 'two'; there are one");
 }
 
 TEST_CASE("a paused replica is asked last, and still ends") {
@@ -183,7 +183,7 @@ TEST_CASE("a bound cluster ends with its object, and with a program that cannot 
   file.groups.push_back({"two", here.write("no_program", ""), 1, {}});
   const auto failed = local_cluster::up(file, {here.path() / "s", lifetime::bound});
   REQUIRE_FALSE(failed);
-  CHECK(failed.error().text.find("no_program: exec: Permission denied") != std::string::npos);
+  CHECK(failed.error().message.find("no_program: exec: Permission denied") != std::string::npos);
   CHECK_FALSE(std::filesystem::exists(here.path() / "s"));
 }
 
@@ -273,7 +273,7 @@ TEST_CASE("a cluster's state is its user's alone: it tells what its programs are
   if (::chown(file.c_str(), 65534, 65534) != 0) return;  // only root may give it away
   const auto read = load_state(here.path());
   REQUIRE_FALSE(read);
-  CHECK(read.error().text.find("another user's") != std::string::npos);
+  CHECK(read.error().message.find("another user's") != std::string::npos);
 }
 
 TEST_CASE("a state that was tampered with is refused, naming the field") {
@@ -287,7 +287,7 @@ TEST_CASE("a state that was tampered with is refused, naming the field") {
     const auto read = load_state(here.path());
     REQUIRE_FALSE(read);
     CHECK(read.error().code == troupe::code::data_loss);
-    return read.error().text;
+    return read.error().message;
   };
   const auto spoiled = [&](const char* field, const nlohmann::ordered_json& value) {
     CAPTURE(field);
@@ -338,7 +338,7 @@ TEST_CASE("a program whose starter dies before it has noted the process never ru
     return troupe::error{troupe::code::unavailable, "no room to note it"};
   });
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().text == "no room to note it");
+  CHECK(refused.error().message == "no room to note it");
   CHECK_FALSE(std::filesystem::exists(here.path() / "program.ran"));
 }
 
@@ -350,13 +350,13 @@ TEST_CASE("up and down delete nothing that up did not make") {
     file.name = name;
     const auto refused = local_cluster::up(file, {here.path(), lifetime::bound});
     REQUIRE_FALSE(refused);
-    CHECK(refused.error().text.find("cannot name a cluster") != std::string::npos);
+    CHECK(refused.error().message.find("cannot name a cluster") != std::string::npos);
   }
   file.name = "test";
   std::filesystem::create_directory(here.path() / "logs");
   const auto refused = local_cluster::up(file, {here.path(), lifetime::bound});
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().text.find("holds other things than a cluster's state") != std::string::npos);
+  CHECK(refused.error().message.find("holds other things than a cluster's state") != std::string::npos);
   CHECK(std::filesystem::exists(here.path() / "logs"));
 
   auto made = local_cluster::up(file, {here.path() / "own", lifetime::bound});

@@ -26,21 +26,21 @@ class slow_vault final : public vault::VaultService {
 };
 
 struct vault_fixture {
-  explicit vault_fixture(call_recording consent = call_recording::allowed)
-      : here({.trust = {.recording = consent}, .log = {.level = "off"}}) {
+  explicit vault_fixture(bool consent = true)
+      : here({.trust = {.allow_recording = consent}, .log = {.level = "off"}}) {
     here.host<slow_vault>({});
-    here.ready();
+    here.mark_ready();
   }
 
   traffic::load_result run_load(const std::string& json, traffic::plan what) const {
     const vault::params said(json);
     what.make = [&](std::uint64_t) {
-      return here.reflective().start(vault::opening(), said.filled.asReader()).within(1min);
+      return here.dynamic_client().start(vault::opening(), said.filled.asReader()).timeout(1min);
     };
     return traffic::run_load(what, [](auto, auto) { return true; }).value();
   }
   auto record(const char* name) const {
-    return here.client<admin::Admin>().record(name, "", 1).within(1min).wait();
+    return here.client<admin::Admin>().record(name, "", 1).timeout(1min).wait();
   }
 
   node here;
@@ -69,8 +69,7 @@ TEST_CASE_FIXTURE(vault_fixture,
 }
 
 TEST_CASE("a node that has not consented records nothing") {
-  CHECK(vault_fixture(call_recording::refused).record("test.Vault").error().code ==
-        code::failed_precondition);
+  CHECK(vault_fixture(false).record("test.Vault").error().code == code::failed_precondition);
 }
 
 TEST_CASE_FIXTURE(vault_fixture,

@@ -135,13 +135,13 @@ TEST_CASE("with leases a holder that is wrongly held for dead has stopped before
 }
 
 TEST_CASE("a minority answers for nothing, however long it lasts, unless it is told to") {
-  for (const auto told : {minority::refuse, minority::serve}) {
+  for (const auto told : {minority_policy::reject, minority_policy::serve}) {
     lease_fixture it(3, {.minority = told});
     it.members.at(2).is_frozen = it.members.at(3).is_frozen = true;
     it.think({1}, {2, 3}, presence::dead);
     it.pass(2min);
-    CHECK(it.served({1}) == (told == minority::serve ? 64 : 0));
-    if (told == minority::refuse)
+    CHECK(it.served({1}) == (told == minority_policy::serve ? 64 : 0));
+    if (told == minority_policy::reject)
       CHECK(it.members.at(1).core.doubt(it.now).starts_with("it reaches 1 of the 3"));
   }
 }

@@ -30,11 +30,11 @@ Value sure(result<Value> got) {
   return std::move(*got);
 }
 row load(store& from, const row& known) { return sure(begin(from, &store::load, known).get()); }
-saved save(store& to, const row& next) { return sure(begin(to, &store::save, next).get()); }
+save_result save(store& to, const row& next) { return sure(begin(to, &store::save, next).get()); }
 
-std::string keys_in(store& from, range which) {
+std::string keys_in(store& from, scan_range which) {
   std::string keys;
-  for (which.most = 2;;) {
+  for (which.limit = 2;;) {
     const auto page = sure(begin(from, &store::scan, which).get());
     if (page.empty()) return keys;
     for (const auto& each : page) keys += each.key;
@@ -46,7 +46,7 @@ void check_scans(store& it) {
   for (const row& each : {row{"s", "a", 1, 0, 30}, row{"s", "b", 1, 2, 10}, row{"s", "c", 1, 1, 10},
                           row{"s", "d", 1, 0, 10}, row{"s", "e", 1, 0, 10}, row{"s", "f", 1, 0, 31},
                           row{"s", "g", 1, 0, 5}, row{"s", "g", 2, 0, 0}, row{"r", "h", 1, 0, 10}})
-    CHECK(save(it, each) == saved::yes);
+    CHECK(save(it, each) == save_result::ok);
   CHECK(keys_in(it, {}) == "habcdefg");
   CHECK(keys_in(it, {.due = {{"s", 30, "101"}}}) == "bdea");
 }
@@ -54,11 +54,11 @@ void check_scans(store& it) {
 void check_versions(store& it) {
   for (const auto& key : {std::string(), std::string("\0\xff'", 3), std::string(1024, 'k')}) {
     CHECK(load(it, {"s", key}).version == 0);
-    CHECK(save(it, {"s", key, 1}) == saved::yes);
-    CHECK(save(it, {"s", key, 1}) == saved::stale);
-    CHECK(save(it, {"s", key, 3}) == saved::stale);
+    CHECK(save(it, {"s", key, 1}) == save_result::ok);
+    CHECK(save(it, {"s", key, 1}) == save_result::conflict);
+    CHECK(save(it, {"s", key, 3}) == save_result::conflict);
     const auto bytes = key + std::string(2 << 20, '\0');
-    CHECK(save(it, {"s", key, 2, 0, 0, bytes}) == saved::yes);
+    CHECK(save(it, {"s", key, 2, 0, 0, bytes}) == save_result::ok);
     CHECK((load(it, {"s", key, 1}).bytes == bytes));
     CHECK(load(it, {"s", key, 2}).bytes.empty());
     CHECK(load(it, {"r", key}).version == 0);
@@ -67,13 +67,13 @@ void check_versions(store& it) {
 
 void check_races(store& one, store& other) {
   for (std::uint64_t version = 1; version <= 3; ++version) {
-    std::vector<std::future<result<saved>>> all;
+    std::vector<std::future<result<save_result>>> all;
     for (int i = 0; i < 400; ++i)
       all.push_back(begin(i % 2 == 0 ? one : other, &store::save,
                           {"race", std::to_string(i / 4), version, 0, 0, std::to_string(i)}));
     int winners = 0;
     for (std::size_t i = 0; i < all.size(); ++i) {
-      if (sure(all[i].get()) == saved::stale) continue;
+      if (sure(all[i].get()) == save_result::conflict) continue;
       ++winners;
       CHECK(load(one, {"race", std::to_string(i / 4)}).bytes == std::to_string(i));
     }
@@ -132,7 +132,7 @@ TEST_CASE("what is no store is refused, and no password is repeated") {
   const scratch_folder here;
   CHECK(open(here.write("notes", std::string(200, 'x')).string())
             .error()
-            .text.ends_with("file is not a database"));
+            .message.ends_with("file is not a database"));
   CHECK(!open((here.path() / "no" / "folder.db").string()));
   for (const auto* place :
        {"", ":memory:", "mysql://ann:secret@db", "host=db password=secret", "a.db?fast",
@@ -140,9 +140,10 @@ TEST_CASE("what is no store is refused, and no password is repeated") {
         "postgresql://ann:secret%zz@127.0.0.1:1/bank", "postgresql://ann:x@secret@127.0.0.1:1/bank",
         "postgresql://127.0.0.1:secret/x@127.0.0.1:1/bank",
         "postgresql://127.0.0.1:1/bank?password=a&secret=b", "postgresql://[::1/bank?password=secret"})
-    CHECK(open(place).error().text.find("secret") == std::string::npos);
-  CHECK(open("postgresql://ann:secret@127.0.0.1:1/bank").error().text.find("refused") != std::string::npos);
-  CHECK(open("postgresql://ann:%zz@127.0.0.1:1/bank").error().text.find("malformed") != std::string::npos);
+    CHECK(open(place).error().message.find("secret") == std::string::npos);
+  CHECK(open("postgresql://ann:secret@127.0.0.1:1/bank").error().message.find("refused") !=
+        std::string::npos);
+  CHECK(open("postgresql://ann:%zz@127.0.0.1:1/bank").error().message.find("malformed") != std::string::npos);
 }
 
 TEST_CASE("PostgreSQL keeps the contract of a store, through a crash and a failover") {
@@ -154,17 +155,17 @@ TEST_CASE("PostgreSQL keeps the contract of a store, through a crash and a failo
   const postgres_fixture standby(&primary);
   primary.execute("ALTER SYSTEM SET synchronous_standby_names = '*'");
   const auto it = sure(open(standby.uri() + "," + primary.host()));
-  CHECK(save(*it, {"s", "ann", 1}) == saved::yes);
+  CHECK(save(*it, {"s", "ann", 1}) == save_result::ok);
   primary.crash();
   primary.start();
   standby.crash();  // else it looks for its primary in 5 s
   standby.start();
-  CHECK(save(*it, {"s", "ann", 2}) == saved::yes);
+  CHECK(save(*it, {"s", "ann", 2}) == save_result::ok);
   primary.crash();
   CHECK(begin(*it, &store::save, {"s", "ann", 3}).get().error().code == code::unavailable);
   standby.promote();
   CHECK(load(*it, {"s", "ann"}).version == 2);
-  CHECK(save(*it, {"s", "ann", 3}) == saved::yes);
+  CHECK(save(*it, {"s", "ann", 3}) == save_result::ok);
 
   standby.execute("UPDATE troupe_schema SET version = 2");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);

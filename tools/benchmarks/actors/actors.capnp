@@ -4,9 +4,9 @@ using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("bench");
 
 interface Ordinary $Troupe.service("bench.Ordinary") $Troupe.timeout("20s") {
-  get @0 (key :Int64) -> (value :UInt64, node :Text) $Troupe.safety(readOnly);
+  get @0 (key :Int64) -> (value :UInt64, node :Text) $Troupe.idempotency(readOnly);
 }
 
 interface Stateless $Troupe.service("bench.Stateless") $Troupe.virtualActor $Troupe.timeout("20s") {
-  get @0 (key :Int64 $Troupe.affinityKey) -> (value :UInt64, node :Text) $Troupe.safety(readOnly);
+  get @0 (key :Int64 $Troupe.affinityKey) -> (value :UInt64, node :Text) $Troupe.idempotency(readOnly);
 }

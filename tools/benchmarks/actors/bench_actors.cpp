@@ -36,7 +36,7 @@ struct keepers : fixture {
     std::this_thread::sleep_for(100ms);
     std::uint64_t sum = 0;
     for (const auto& member : caller->members()) {
-      const auto told = caller->client<admin::Admin>().services().on(member.self.node).wait();
+      const auto told = caller->client<admin::Admin>().services().to_node(member.id.node).wait();
       for (const auto each : told.value().getServices())
         if (each.getName() == "test.Cell") sum += (each.getActors().*what)();
     }
@@ -155,7 +155,7 @@ double saves_alone(const test::postgres_fixture& server, int round) {
   struct save {
     storage::store& to;
     storage::row next;
-    void then(storage::callback<storage::saved> told) { to.save(std::move(next), std::move(told)); }
+    void then(storage::callback<storage::save_result> told) { to.save(std::move(next), std::move(told)); }
   };
   const auto store = open_store(server.uri());
   const auto save_all = [&](std::uint64_t version) {
@@ -203,14 +203,14 @@ void measure_join() {
   const auto joined = runtime::now();
   must(it.cluster->add("keeper"));
   std::this_thread::sleep_for(6s);
-  const auto moved = it.count(&admin::ActorTotals::Reader::getHandedOver);
+  const auto moved = it.count(&admin::ActorTotals::Reader::getHandoffs);
   std::this_thread::sleep_for(2s);
   calls.stop_sending();
   calls.drained(20s);
   std::printf(
       "a fifth node: %.0f of %d actors moved within 6 s, %.0f later; %s calls failed; p99 %s before, %s "
       "meanwhile\n",
-      moved, actors, it.count(&admin::ActorTotals::Reader::getHandedOver) - moved,
+      moved, actors, it.count(&admin::ActorTotals::Reader::getHandoffs) - moved,
       std::to_string(calls.records().failed()).c_str(),
       format_duration(calls.records().over(joined - 6s, joined).p99).c_str(),
       format_duration(calls.records().over(joined, joined + 6s).p99).c_str());
@@ -221,7 +221,7 @@ time_point death_known(const keepers& it, const std::string& victim) {
   for (const auto members = it.caller->members();; std::this_thread::sleep_for(5ms))
     for (const auto& asked : members) {
       if (asked.name == victim) continue;
-      const auto told = it.caller->client<admin::Admin>().members().on(asked.self.node).wait();
+      const auto told = it.caller->client<admin::Admin>().members().to_node(asked.id.node).wait();
       for (const auto each : told.value().getMembers())
         if (each.getName().cStr() == victim && each.getState() == "dead") return runtime::now();
     }

@@ -27,11 +27,11 @@ int main(int argc, char** argv) {
   std::string place;
   bool on_event_loop = false, with_leases = false;
   troupe::program_options own;
-  own.need("store", place, "Of the actors.");
+  own.add_required("store", place, "Of the actors.");
   own.add("event_loop", on_event_loop, "Else they run on the pool.");
   own.add("leases", with_leases, "Else only saves are fenced.");
   return troupe::run(argc, argv, own, [&](troupe::node& node) {
-    troupe::hosting how;
+    troupe::service_config how;
     if (on_event_loop) how.runs_on = troupe::placement::event_loop;
     if (with_leases) how.actors.consistency = troupe::consistency::lease;
     const auto store = troupe::open_store(place);

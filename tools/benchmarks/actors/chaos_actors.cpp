@@ -183,7 +183,7 @@ std::vector<local::node_group> skewed_nodes() {
     all.push_back({"branch" + std::to_string(i),
                    "chaos_actors_server",
                    1,
-                   {"--links.nearby", "false"},
+                   {"--connections.unix-sockets", "false"},
                    {"CLOCK_SKEW=" + std::to_string(i)}});
   return all;
 }

@@ -17,7 +17,7 @@ namespace troupe::actors_bench {
 
 template <class Value>
 Value must(result<Value> got) {
-  if (!got) throw std::runtime_error(got.error().text);
+  if (!got) throw std::runtime_error(got.error().message);
   if constexpr (!std::is_void_v<Value>) return std::move(*got);
 }
 

@@ -50,7 +50,7 @@ const std::vector<candidate> candidates = {
     {"troupe, pool", {"troupe_echo_server", "pool"}, {"troupe_echo_client"}},
     {"troupe, co_await",
      {"troupe_echo_server", "event_loop"},
-     {"troupe_echo_client", "--drive", "event_loop"}},
+     {"troupe_echo_client", "--client-mode", "event_loop"}},
     {"troupe, Unix socket", {"troupe_echo_server", "event_loop"}, {"troupe_echo_client"}, true},
     {"grpc", {"grpc_echo_server"}, {"grpc_echo_client"}},
     {"capnp-rpc", {"capnp_rpc_echo_server"}, {"capnp_rpc_echo_client"}},
@@ -152,15 +152,16 @@ std::optional<figures> run(const fs::path& folder, const candidate& what, unsign
   using namespace std::chrono_literals;
   auto server_command = command(folder, what.server);
   // The client uses TCP if the server does not listen on a Unix socket.
-  if (what.is_troupe() && !what.uses_unix_socket) server_command.emplace_back("--links.nearby=false");
+  if (what.is_troupe() && !what.uses_unix_socket)
+    server_command.emplace_back("--connections.unix-sockets=false");
   child server(server_command);
   const auto address = server.line(5s);
   if (!address) return {};
   auto words = command(folder, what.client);
-  words.insert(words.end(), {*address, "--window", std::to_string(window), "--bytes", how.bytes, "--way",
-                             how.way, "--beside", how.beside, "--beside-items", how.beside_items, "--seconds",
-                             std::to_string(how.seconds), "--warm-up", std::to_string(how.warm_up),
-                             "--server", std::to_string(server.pid())});
+  words.insert(words.end(), {*address, "--concurrency", std::to_string(window), "--bytes", how.bytes,
+                             "--mode", how.way, "--background-bytes", how.beside, "--background-stream-bytes",
+                             how.beside_items, "--seconds", std::to_string(how.seconds), "--warm-up",
+                             std::to_string(how.warm_up), "--server", std::to_string(server.pid())});
   child client(words);
   const auto said = client.line(10s + std::chrono::milliseconds(static_cast<int>(how.seconds * 1000)));
   if (!said || field(*said, "failed") > 0) return {};
@@ -240,7 +241,7 @@ class secrets {
     std::ifstream file(folder_ / "secret");
     std::string secret;
     if (made != 0 || !(file >> secret)) std::fputs("openssl made no key\n", stderr), std::exit(1);
-    setenv("TROUPE_GOSSIP_KEY", secret.c_str(), 1);
+    setenv("TROUPE_CLUSTER_KEY", secret.c_str(), 1);
     setenv("BENCH_ECHO_TLS", name.c_str(), 1);
   }
   /// Troupe by certificates, and the same with rules for who may call, of which the last allows it.
@@ -298,15 +299,17 @@ std::vector<candidate> built_of(const std::vector<candidate>& all, const fs::pat
 
 int usage(int code) {
   std::fputs(
-      "usage: bench_echo [--rounds N] [--seconds S] [--window N]... [--bytes N] [--way "
+      "usage: bench_echo [--rounds N] [--seconds S] [--concurrency N]... [--bytes N] [--mode "
       "up|down|both|stream|upload]\n"
-      "                  [--beside N] [--beside-items N] [--only PART_OF_NAME] [--tls] [-o json]\n"
+      "                  [--background-bytes N] [--background-stream-bytes N] [--only PART_OF_NAME] [--tls] "
+      "[-o json]\n"
       "Echo over loopback by Troupe and, where they are installed, by gRPC and Cap'n Proto RPC, and what TCP "
       "alone\n"
-      "carries; with --tls by Troupe and gRPC. --way: where a body goes one way, a byte goes the other; "
+      "carries; with --tls by Troupe and gRPC. --mode: where a body goes one way, a byte goes the other; "
       "stream: items of one stream in place of calls. "
-      "--beside:\n"
-      "with an answer of so many bytes always under way on the same link; --beside-items: with a stream at "
+      "--background-bytes:\n"
+      "with an answer of so many bytes always under way on the same link; --background-stream-bytes: with a "
+      "stream at "
       "full speed.\nMiB more: by how much the resident memory of client and server together has grown at its "
       "peak.\nAll rows use TCP, except \"troupe, Unix socket\" (service on the event loop).\n",
       code == 0 ? stdout : stderr);
@@ -329,17 +332,17 @@ std::optional<int> read_words(int argc, char** argv, settings& how) {
       how.rounds = static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1000));
     } else if (word == "--seconds") {
       how.seconds = std::clamp(std::atof(argv[i]), .05, 3600.);
-    } else if (word == "--window") {
+    } else if (word == "--concurrency") {
       if (!std::exchange(windows_said, true)) how.windows.clear();
       how.windows.push_back(static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1024)));
     } else if (word == "--bytes") {
       how.bytes = std::to_string(std::clamp(std::atoll(argv[i]), 1ll, 32ll << 20));
-    } else if (word == "--way" && (value == "up" || value == "down" || value == "both" || value == "stream" ||
-                                   value == "upload")) {
+    } else if (word == "--mode" && (value == "up" || value == "down" || value == "both" ||
+                                    value == "stream" || value == "upload")) {
       how.way = value;
-    } else if (word == "--beside" || word == "--beside-items") {
+    } else if (word == "--background-bytes" || word == "--background-stream-bytes") {
       const auto bytes = std::to_string(std::clamp(std::atoll(argv[i]), 0ll, 32ll << 20));
-      (word == "--beside" ? how.beside : how.beside_items) = bytes;
+      (word == "--background-bytes" ? how.beside : how.beside_items) = bytes;
     } else if (word == "--only") {
       how.only = value;
     } else if (word == "-o" && value == "json") {

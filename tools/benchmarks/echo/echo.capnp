@@ -6,7 +6,7 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("bench");
 
-interface Echo $Troupe.service("bench.Echo") $Troupe.safety(idempotent) {
+interface Echo $Troupe.service("bench.Echo") $Troupe.idempotency(idempotent) {
   echo @0 (id :UInt64, body :Data, wanted :UInt32) -> (id :UInt64, body :Data);
   # Where some are wanted, a body of so many bytes instead of one's own.
   flow @1 (wanted :UInt32) -> (bodies :Troupe.Stream(Data));

@@ -21,8 +21,8 @@ double seconds(const timeval& value) {
 
 [[noreturn]] void refuse(const char* program, const char* why) {
   std::fprintf(stderr,
-               "%s: %s\nusage: %s ADDRESS:PORT [--window N] [--warm-up S] [--seconds S] [--server PID] "
-               "[--drive then|event_loop|pool]\n",
+               "%s: %s\nusage: %s ADDRESS:PORT [--concurrency N] [--warm-up S] [--seconds S] [--server PID] "
+               "[--client-mode then|event_loop|pool]\n",
                program, why, program);
   std::exit(2);
 }
@@ -38,15 +38,15 @@ plan read_plan(int argc, char** argv) {
       continue;
     }
     if (++i == argc) refuse(argv[0], ("a value is missing after " + word).c_str());
-    if (word == "--window")
+    if (word == "--concurrency")
       said.window = static_cast<unsigned>(std::atoi(argv[i]));
     else if (word == "--bytes")
       said.bytes = static_cast<std::size_t>(std::atoll(argv[i]));
-    else if (word == "--way")
+    else if (word == "--mode")
       said.way = argv[i];
-    else if (word == "--beside")
+    else if (word == "--background-bytes")
       said.beside = static_cast<std::size_t>(std::atoll(argv[i]));
-    else if (word == "--beside-items")
+    else if (word == "--background-stream-bytes")
       said.beside_items = static_cast<std::size_t>(std::atoll(argv[i]));
     else if (word == "--warm-up")
       said.warm_up = std::atof(argv[i]);
@@ -54,7 +54,7 @@ plan read_plan(int argc, char** argv) {
       said.seconds = std::atof(argv[i]);
     else if (word == "--server")
       said.server = std::atoi(argv[i]);
-    else if (word == "--drive")
+    else if (word == "--client-mode")
       said.drive = argv[i];
     else if (word == "--certificate")
       said.certificate = argv[i];
@@ -62,7 +62,7 @@ plan read_plan(int argc, char** argv) {
       refuse(argv[0], ("unknown option " + word).c_str());
   }
   if (said.address.empty()) refuse(argv[0], "whom to call is missing");
-  if (said.window < 1 || said.window > 100'000) refuse(argv[0], "--window is 1 to 100000");
+  if (said.window < 1 || said.window > 100'000) refuse(argv[0], "--concurrency is 1 to 100000");
   if (said.seconds <= 0 || said.warm_up < 0) refuse(argv[0], "--seconds is positive, --warm-up 0 or more");
   return said;
 }

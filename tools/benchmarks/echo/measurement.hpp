@@ -38,10 +38,12 @@ struct plan {
   std::uint32_t wanted() const { return way == "both" ? 0 : static_cast<std::uint32_t>(answered()); }
 };
 
-/// CLIENT ADDRESS:PORT [--window N] [--bytes N] [--way up|down|both|stream] [--beside N] [--beside-items N]
+/// CLIENT ADDRESS:PORT [--concurrency N] [--bytes N] [--mode up|down|both|stream] [--background-bytes N]
+/// [--background-stream-bytes N]
 /// [--warm-up S]
 /// [--seconds S]
-/// [--server PID] [--drive HOW] [--certificate FILE]. Ends the process with 2 where that makes no sense.
+/// [--server PID] [--client-mode HOW] [--certificate FILE]. Ends the process with 2 where that makes no
+/// sense.
 plan read_plan(int argc, char** argv);
 
 /// Latencies, in buckets 1.6 % wide: small enough to stay in the cache beside what is measured.

@@ -26,7 +26,7 @@ struct load {
           params.setBody(kj::arrayPtr(body.data(), body.size()));
           params.setWanted(plan.wanted());
         })
-        .within(patience);
+        .timeout(patience);
   }
   std::optional<bench::instant> ended(bench::instant began, const echo_response& reply) {
     if (!reply)
@@ -72,7 +72,7 @@ void keep_reading(load& made) {
     std::move(bodies).for_each([](capnp::Data::Reader) {},
                                [&made](const troupe::call_error* why) {
                                  if (!made.measured.over())
-                                   made.measured.failed(why ? why->text : "it ended");
+                                   made.measured.failed(why ? why->message : "it ended");
                                });
   });
 }
@@ -125,10 +125,10 @@ void run_chains(load& made, unsigned window) {
 }
 
 void run_actor(load& made, unsigned window, troupe::node& node, troupe::placement where) {
-  node.host<driver>({.runs_on = where, .in_flight_max = 100'000}, &made);
+  node.host<driver>({.runs_on = where, .max_in_flight = 100'000}, &made);
   const auto client = node.client<bench::Driver>();
   for (unsigned i = 0; i < window; ++i)
-    client.drive().on(node.self().node).then([&made](const auto& reply) {
+    client.drive().to_node(node.self().node).then([&made](const auto& reply) {
       if (!reply) made.measured.failed(reply.error().explain());
     });
   made.over.get_future().wait();

@@ -44,7 +44,7 @@ troupe::placement placement_in(const std::vector<std::string>& words) {
 
 int main(int argc, char** argv) {
   return troupe::run(argc, argv, {.log = {.level = "error"}}, [](troupe::node& node) {
-    node.host<echo_service>({.runs_on = placement_in(node.arguments()), .in_flight_max = 100'000});
+    node.host<echo_service>({.runs_on = placement_in(node.arguments()), .max_in_flight = 100'000});
     std::printf("%s\n", to_string(node.address()).c_str());
     std::fflush(stdout);
   });

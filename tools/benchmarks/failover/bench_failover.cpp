@@ -51,7 +51,7 @@ result<round_result> run_round(double rate, int signal_number, const std::filesy
       const auto told = caller->explain("hello.Greeter");
       if (!told) return told.error();
       for (const auto& candidate : told->candidates)
-        if (candidate.name == "greeter-2") chosen = candidate.why.empty();
+        if (candidate.name == "greeter-2") chosen = candidate.exclusion_reason.empty();
       found.shunned_after = runtime::now() - struck;
       std::this_thread::sleep_for(1ms);
     }
@@ -95,7 +95,7 @@ int main(int argc, char** argv) {
     std::vector<duration> before, around, worst, shunned;
     for (int round = 0; round < rounds; ++round) {
       const auto found = run_round(rate, number, folder);
-      if (!found) return std::fprintf(stderr, "bench_failover: %s\n", found.error().text.c_str()), 1;
+      if (!found) return std::fprintf(stderr, "bench_failover: %s\n", found.error().message.c_str()), 1;
       failed += found->failed;
       before.push_back(found->before.p99);
       around.push_back(found->around.p99);

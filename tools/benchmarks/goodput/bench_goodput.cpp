@@ -2,7 +2,7 @@
 // loop with a deadline. Of each cell the load is half of the capacity, then many times as much, then half
 // again.
 //
-//   tools/bench goodput --loads 1.5,10 --takes 10 --deadlines 2,50 --replicas 1,3 --callers 1,20
+//   tools/bench goodput --loads 1.5,10 --service-time 10 --deadlines 2,50 --replicas 1,3 --callers 1,20
 //
 // Capacity is what the replicas could answer if each were always at work: replicas / takes. Beside it is what
 // one queue in this process gets of the same load with as many threads: the most that this machine allows.
@@ -81,13 +81,14 @@ class fixture {
 
 result<std::unique_ptr<fixture>> fixture::set(const cell& what, const std::filesystem::path& folder) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_goodput_server";
-  const local::cluster_file plan{"goodput",
-                                 {{"busy",
-                                   program,
-                                   what.replicas,
-                                   {"--takes", std::to_string(std::llround(what.takes_ms * 1000)) + "us",
-                                    "--service", "bench.Busy:hosting.runs_on=" + what.runs_on}}},
-                                 {}};
+  const local::cluster_file plan{
+      "goodput",
+      {{"busy",
+        program,
+        what.replicas,
+        {"--service-time", std::to_string(std::llround(what.takes_ms * 1000)) + "us", "--service",
+         "bench.Busy:hosting.runs_on=" + what.runs_on}}},
+      {}};
   auto cluster = local::start_ready(plan, folder);
   if (!cluster) return cluster.error();
   auto made = std::unique_ptr<fixture>(new fixture(std::move(*cluster), what));
@@ -121,7 +122,7 @@ double goodput_of(const load::summary& seen, const cell& what, duration length) 
 
 load::summary fixture::call(double load, duration length) {
   return run_load(what_, load, length, [this](std::uint64_t nth, load::steady_load::done done) {
-    clients_[nth % clients_.size()].work().within(what_.patience()).then(load::tell(std::move(done)));
+    clients_[nth % clients_.size()].work().timeout(what_.patience()).then(load::tell(std::move(done)));
   });
 }
 
@@ -129,7 +130,7 @@ load::summary fixture::call_at_once(std::size_t calls) {
   load::recorder seen;
   const auto begun = runtime::now();
   for (std::size_t i = 0; i < calls; ++i)
-    clients_[i % clients_.size()].work().within(what_.patience()).then([&seen, begun](const auto& reply) {
+    clients_[i % clients_.size()].work().timeout(what_.patience()).then([&seen, begun](const auto& reply) {
       seen.add({begun, runtime::now() - begun, reply ? code::ok : reply.error().code}, "");
     });
   while (seen.ended() < calls) std::this_thread::sleep_for(1ms);
@@ -178,7 +179,7 @@ struct settings {
 
 void declare(CLI::App& parser, settings& how) {
   parser.add_option("--loads", how.loads, "times the capacity")->delimiter(',')->check(CLI::Range(.1, 100.));
-  parser.add_option("--takes", how.takes, "ms of work of a request")
+  parser.add_option("--service-time", how.takes, "ms of work of a request")
       ->delimiter(',')
       ->check(CLI::Range(.1, 1e3));
   parser.add_option("--deadlines", how.deadlines, "times as long as a request takes")
@@ -211,9 +212,9 @@ int main(int argc, char** argv) {
               "after a while");
   for (const auto& what : how.cells()) {
     auto on = fixture::set(what, folder);
-    if (!on) return std::fprintf(stderr, "bench_goodput: %s\n", on.error().text.c_str()), 1;
+    if (!on) return std::fprintf(stderr, "bench_goodput: %s\n", on.error().message.c_str()), 1;
     const auto seen = (*on)->run_all(from_seconds(how.seconds));
-    if (!seen) return std::fprintf(stderr, "bench_goodput: %s\n", seen.error().text.c_str()), 1;
+    if (!seen) return std::fprintf(stderr, "bench_goodput: %s\n", seen.error().message.c_str()), 1;
     std::printf("%-10s %4gms %7gx %8u %7u %5g %7.1f%% %8.1f%% %8s %8s %14.1f%% %12.1f%%\n",
                 what.runs_on.c_str(), what.takes_ms, what.deadline, what.replicas, what.callers, what.load,
                 100 * seen->goodput, 100 * seen->at_best, format_duration(seen->p50).c_str(),

@@ -1,6 +1,6 @@
 // A replica for the benchmark of goodput: one request at a time, each as long as it is told.
 //
-//   bench_goodput_server --takes 10ms [--runs-on pool] [node options]
+//   bench_goodput_server --service-time 10ms [--runs-on pool] [node options]
 #include <sys/prctl.h>
 
 #include <troupe/troupe.hpp>
@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
   ::prctl(PR_SET_TIMERSLACK, 1);  // ns, of all threads: the kernel would add 50 us to each sleep
   troupe::duration takes = std::chrono::milliseconds(10);
   troupe::program_options own("A replica for the benchmark of goodput.");
-  own.add("takes", takes, "How long it works on a request.");
+  own.add("service_time", takes, "How long it works on a request.");
   return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [&](troupe::node& node) {
     node.host<busy_service>({.runs_on = troupe::placement::pool}, takes);
   });

@@ -24,19 +24,20 @@ constexpr unsigned callers = 4;
 local::node_group group(const bench::graph_settings& how, const std::string& name, double part,
                         std::vector<std::string> more) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_graph_server";
-  more.insert(more.end(), {"--takes", std::to_string(to_micros(how.takes(part))) + "us"});
-  more.emplace_back("--links.nearby=false");  // TCP, as gRPC uses in grpc_graph.cpp
+  more.insert(more.end(), {"--service-time", std::to_string(to_micros(how.takes(part))) + "us"});
+  more.emplace_back("--connections.unix-sockets=false");  // TCP, as gRPC uses in grpc_graph.cpp
   return {name, program, how.replicas, std::move(more)};
 }
 
 local::cluster_file plan_of(const bench::graph_settings& how) {
-  return {"graph",
-          {group(how, "front", .125, {}),
-           group(how, "search", .25, {"--part", "bench.Search", "--asks", "bench.Stock"}),
-           group(how, "cart", .25, {"--part", "bench.Cart", "--asks", "bench.Stock bench.Stock"}),
-           group(how, "payment", .25, {"--part", "bench.Payment"}),
-           group(how, "stock", 1, {"--part", "bench.Stock"})},
-          {}};
+  return {
+      "graph",
+      {group(how, "front", .125, {}),
+       group(how, "search", .25, {"--service-name", "bench.Search", "--downstream", "bench.Stock"}),
+       group(how, "cart", .25, {"--service-name", "bench.Cart", "--downstream", "bench.Stock bench.Stock"}),
+       group(how, "payment", .25, {"--service-name", "bench.Payment"}),
+       group(how, "stock", 1, {"--service-name", "bench.Stock"})},
+      {}};
 }
 
 result<void> run(const bench::graph_settings& how) {
@@ -74,6 +75,6 @@ int main(int argc, char** argv) {
   if (!bench::read(argc, argv, how, status)) return status;
   signal(SIGPIPE, SIG_IGN);
   const auto done = run(how);
-  if (!done) std::fprintf(stderr, "bench_graph: %s\n", done.error().text.c_str());
+  if (!done) std::fprintf(stderr, "bench_graph: %s\n", done.error().message.c_str());
   return done ? 0 : 1;
 }

@@ -1,8 +1,9 @@
 // A replica of one service of the benchmark's graph.
 //
-//   bench_graph_server --part bench.Cart --takes 500us --asks "bench.Stock bench.Stock" [node options]
+//   bench_graph_server --service-name bench.Cart --service-time 500us --downstream "bench.Stock bench.Stock"
+//   [node options]
 //
-// Without --part it is the one that users ask.
+// Without --service-name it is the one that users ask.
 #include <sstream>
 #include <string>
 #include <vector>
@@ -66,9 +67,9 @@ int main(int argc, char** argv) {
   std::string part, asks;
   troupe::duration takes = std::chrono::microseconds(200);
   troupe::program_options own("A replica for the benchmark of graphs.");
-  own.add("part", part, "The service's name.");
-  own.add("takes", takes, "How long it works on a request.");
-  own.add("asks", asks, "The services that it asks, with blanks between.");
+  own.add("service_name", part, "The service's name.");
+  own.add("service_time", takes, "How long it works on a request.");
+  own.add("downstream", asks, "The services that it asks, with blanks between.");
   return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [&](troupe::node& node) {
     const auto to = [&](const std::string& name) { return node.client<bench::Part>(name); };
     if (part.empty()) {
@@ -78,6 +79,6 @@ int main(int argc, char** argv) {
     std::vector<callee> all;
     std::istringstream names(asks);
     for (std::string name; names >> name;) all.push_back(to(name));
-    node.host<part_service>({.as = part}, takes, std::move(all));
+    node.host<part_service>({.name = part}, takes, std::move(all));
   });
 }

@@ -5,14 +5,14 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("bench");
 
-interface Part $Troupe.service("bench.Part") $Troupe.timeout("500ms") $Troupe.safety(readOnly) {
+interface Part $Troupe.service("bench.Part") $Troupe.timeout("500ms") $Troupe.idempotency(readOnly) {
   # One service of the graph, hosted under its own name.
 
   serve @0 () -> ();
   # Works, and asks the services that it was told of, one after the other.
 }
 
-interface Front $Troupe.service("bench.Front") $Troupe.timeout("500ms") $Troupe.safety(readOnly) {
+interface Front $Troupe.service("bench.Front") $Troupe.timeout("500ms") $Troupe.idempotency(readOnly) {
   # What users ask.
 
   browse @0 () -> ();

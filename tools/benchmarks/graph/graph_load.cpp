@@ -76,7 +76,7 @@ bool read(int argc, char** argv, graph_settings& into, int& status) {
   parser
       .add_option("--surge", into.surge, "then so many times as many who buy, at a load of .8; 1: no surge")
       ->check(CLI::Range(1., 100.));
-  parser.add_option("--takes", into.takes_ms, "ms of work that the stock has with a request")
+  parser.add_option("--service-time", into.takes_ms, "ms of work that the stock has with a request")
       ->check(CLI::Range(.2, 100.));
   parser.add_option("--replicas", into.replicas, "of each service")->check(CLI::Range(1, 10));
   parser.add_option("--seconds", into.seconds, "of each load that are measured")->check(CLI::Range(1., 600.));

@@ -18,8 +18,8 @@ taskset --all-tasks --pid --cpu-list "$ours" "$gateway" > /dev/null
 echo "Transport: TCP over loopback from wrk to the gateway, Unix sockets between nodes"
 for round in 1 2 3; do
   printf 'round %s, a direct call:  ' "$round"
-  taskset -c "$ours" troupe bench hello.Greeter.greet '{"name": "Ann"}' --for "${1:-5}s" -o json |
-    python3 -c 'import json, sys; print("p50 {p50}us, p99 {p99}us".format(**json.load(sys.stdin)["micros"]))'
+  taskset -c "$ours" troupe bench hello.Greeter.greet '{"name": "Ann"}' --duration "${1:-5}s" -o json |
+    python3 -c 'import json, sys; print("p50 {p50}us, p99 {p99}us".format(**json.load(sys.stdin)["latencyMicros"]))'
   for connections in 1 64; do
     printf 'round %s, %2s connections: ' "$round" "$connections"
     taskset -c "$theirs" wrk -t1 -c"$connections" -d"${1:-5}s" --latency -s "$troupe_root/tools/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |

@@ -9,5 +9,5 @@ interface Queue $Troupe.service("bench.Queue") $Troupe.timeout("5s") {
   work @0 (micros :UInt32) -> ();
   # Waits for one of 8 workers, in turn, and keeps it for so long.
 
-  echo @1 (text :Text) -> (text :Text) $Troupe.safety(readOnly);
+  echo @1 (text :Text) -> (text :Text) $Troupe.idempotency(readOnly);
 }

@@ -17,11 +17,11 @@ verdict=0
 echo "Transport: Unix sockets"
 echo "8 workers, 0 to 40 ms of work, 300 calls/s at random times"
 troupe sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 -o json > simulated.json
-bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --for 2m --expect errors=0 -o json > measured.json
+bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --duration 2m --expect errors=0 -o json > measured.json
 python3 - <<'END' || verdict=1
 import json
-simulated = json.load(open("simulated.json"))["cells"][0]["contenders"]["random"]["median"]
-measured = json.load(open("measured.json"))["micros"]
+simulated = json.load(open("simulated.json"))["cells"][0]["policies"]["random"]["median"]
+measured = json.load(open("measured.json"))["latencyMicros"]
 off = {}
 for name in "p50", "p90", "p99", "p99.9":
     ours, truth = measured[name] / 1000, simulated[name.replace(".", "") + "_ms"]
@@ -30,16 +30,16 @@ for name in "p50", "p90", "p99", "p99.9":
 raise SystemExit(abs(off["p99"]) > .05)
 END
 
-for loop in "--rate 1000" "--in-flight 1"; do
+for loop in "--rate 1000" "--concurrency 1"; do
   printf '\n%s, and the replica stands still for more than 0.3 s of 5 s: p99 of its users is above 250 ms\n' "$loop"
   (sleep 2 && troupe pause queue-1 && sleep 0.3 && troupe resume queue-1) > /dev/null &
-  bench bench.Queue.work $loop --for 5s | in_all
+  bench bench.Queue.work $loop --duration 5s | in_all
   wait
 done
 
-echoes=(bench.Queue.echo '{"text": "user{1..1000}"}' --warm-up 1s --for 5s)
-printf '\n--in-flight 128 on one core\n'
-bench "${echoes[@]}" --in-flight 128 --expect rate=200000,errors=0 | in_all || verdict=1
+echoes=(bench.Queue.echo '{"text": "user{1..1000}"}' --warm-up 1s --duration 5s)
+printf '\n--concurrency 128 on one core\n'
+bench "${echoes[@]}" --concurrency 128 --expect rate=200000,errors=0 | in_all || verdict=1
 printf '\n--rate 200000 on one core\n'
 bench "${echoes[@]}" --rate 200000 --expect rate=198000 | in_all || verdict=1
 exit $verdict

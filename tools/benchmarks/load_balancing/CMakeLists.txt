@@ -16,8 +16,8 @@ troupe_add_tool(chaos
   SOURCES chaos.cpp caller.cpp execution_log.cpp network_namespace.cpp stream_watch.cpp upload_watch.cpp
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11)
 add_dependencies(chaos bench_load_balancing_server)
-troupe_add_tool(bench_handover
-  SOURCES bench_handover.cpp stream_watch.cpp
+troupe_add_tool(bench_stream_failover
+  SOURCES bench_stream_failover.cpp stream_watch.cpp
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11)
-add_dependencies(bench_handover bench_load_balancing_server)
-add_dependencies(benchmarks bench_load_balancing bench_handover chaos)
+add_dependencies(bench_stream_failover bench_load_balancing_server)
+add_dependencies(benchmarks bench_load_balancing bench_stream_failover chaos)

@@ -1,11 +1,12 @@
 // How well each policy chooses, with real processes: five replicas on this machine, in good days and bad
 // ones, called open loop by two callers at once, one with idempotent calls (for which the router may do
-// everything), one with unsafe ones (for which the choice is all there is). Policies take turns within each
-// scenario.
+// everything), one with non-idempotent ones (for which the choice is all there is). Policies take turns
+// within each scenario.
 //
 //   tools/bench load_balancing --rounds 3 --scenarios slow,sinkhole
 //
-// The servers write down what they execute: an unsafe call that was executed twice fails the benchmark.
+// The servers write down what they execute: a non-idempotent call that was executed twice fails the
+// benchmark.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -52,7 +53,7 @@ result<void> observe(fixture& on, scenario what, const policy& by, const setting
   load.seed += round;
   std::vector<observation> now;
   std::vector<std::unique_ptr<caller>> callers;
-  for (const auto calls : {kind::idempotent, kind::unsafe}) {
+  for (const auto calls : {kind::idempotent, kind::non_idempotent}) {
     const auto next = static_cast<slice_id>(2 * (seen.size() + now.size()));
     auto made = caller::begin(on.cluster(), by.kind, calls, load, {next, next + 1});
     if (!made) return made.error();
@@ -95,7 +96,7 @@ result<results> run(const settings& how, const std::vector<scenario>& scenarios,
                        std::string(to_string(what)).c_str(), by.name.c_str());
         if (const auto measured = observe(*on, what, by, how, round, seen); !measured)
           return error{measured.error().code,
-                       std::string(to_string(what)) + ", " + by.name + ": " + measured.error().text};
+                       std::string(to_string(what)) + ", " + by.name + ": " + measured.error().message};
       }
   if (shown) std::fputs("\r\x1b[K", stderr);
   // Before the logs are read: what a replica still does belongs in them.
@@ -123,7 +124,7 @@ std::vector<policy> policies_named(const std::vector<std::string>& names) {
     if (kind)
       found.push_back({name, *kind});
     else
-      std::fprintf(stderr, "bench_load_balancing: left out: %s\n", kind.error().text.c_str());
+      std::fprintf(stderr, "bench_load_balancing: left out: %s\n", kind.error().message.c_str());
   }
   return found;
 }
@@ -155,7 +156,7 @@ void declare_options(CLI::App& parser, settings& how) {
       ->capture_default_str();
   parser.footer(
       "All of it takes about 6 minutes a round.\n"
-      "Exit code: 1 where an unsafe call was executed twice, or where it could not be run.\n\n"
+      "Exit code: 1 where a non-idempotent call was executed twice, or where it could not be run.\n\n"
       "  bench_load_balancing --scenarios slow,sinkhole --policies dynamic_score,round_robin\n"
       "  bench_load_balancing --rounds 5 -o json > results.json");
 }
@@ -178,7 +179,7 @@ int main(int argc, char** argv) {
   const auto found = run(how, scenarios_named(how.scenarios), policies, pattern);
   std::error_code ignored;
   std::filesystem::remove_all(pattern, ignored);
-  if (!found) return std::fprintf(stderr, "bench_load_balancing: %s\n", found.error().text.c_str()), 1;
+  if (!found) return std::fprintf(stderr, "bench_load_balancing: %s\n", found.error().message.c_str()), 1;
   if (how.output == "json") {
     std::fputs(as_json(*found, how.load, how.seconds, how.rounds).c_str(), stdout);
   } else {

@@ -1,6 +1,6 @@
 // A replica for the benchmark of choices:
 //
-//   bench_load_balancing_server --executions FOLDER [--cold-factor 10 --cold-for 3s] [node options]
+//   bench_load_balancing_server --executions DIR [--cold-factor 10 --cold-duration 3s] [node options]
 //
 // Its work is waiting, not computing: a few processors serve many replicas, and how long an answer takes is
 // the scenario's doing. Requests do not wait for one another; what makes a replica slow makes all of them so.
@@ -87,11 +87,11 @@ class work_service final : public bench::WorkService {
 int main(int argc, char** argv) {
   arguments said;
   troupe::program_options own("A replica for the benchmark of choices.");
-  own.need("executions", said.executions, "The folder where executions are noted.")
+  own.add_required("executions", said.executions, "The folder where executions are noted.")
       .add("cold_factor", said.cold_factor, troupe::between(1, 1000), "How many times slower it begins.")
-      .add("cold_for", said.cold_for, "How long.");
+      .add("cold_duration", said.cold_for, "How long.");
   return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [&](troupe::node& node) {
-    node.host<work_service>({.runs_on = troupe::placement::event_loop, .in_flight_max = 1000}, said,
+    node.host<work_service>({.runs_on = troupe::placement::event_loop, .max_in_flight = 1000}, said,
                             node.name());
   });
 }

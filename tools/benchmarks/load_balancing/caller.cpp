@@ -17,7 +17,7 @@ constexpr duration longest_work = std::chrono::seconds(1);
 
 }  // namespace
 
-std::string_view to_string(kind value) { return value == kind::idempotent ? "idempotent" : "unsafe"; }
+std::string_view to_string(kind value) { return value == kind::idempotent ? "idempotent" : "non-idempotent"; }
 
 result<std::unique_ptr<caller>> caller::begin(const local::local_cluster& cluster,
                                               balancing::policy_kind policy, kind what, const load_plan& how,
@@ -66,7 +66,7 @@ void caller::call(std::uint64_t nth, load::steady_load::done done) {
 }
 
 result<caller::routed> caller::router_counters() const {
-  const auto told = node_.client<admin::Admin>().links().on(node_.self().node).wait();
+  const auto told = node_.client<admin::Admin>().connections().to_node(node_.self().node).wait();
   if (!told) return error{told.error().code, told.error().explain()};
   routed found;
   for (const auto counter : told->getCounters()) {

@@ -25,8 +25,8 @@ namespace troupe::load_balancing {
 
 /// What the router may do for a call.
 enum class kind : std::uint8_t {
-  idempotent,  // everything: retries, backups, hedges
-  unsafe,      // choose well
+  idempotent,      // everything: retries, backups, hedges
+  non_idempotent,  // choose well
 };
 std::string_view to_string(kind value);
 

@@ -1,6 +1,6 @@
 // Whatever can happen to replicas, at random and all the time, under two callers and readers of streams: an
-// idempotent call must not fail while a healthy replica is there, no unsafe one may be executed twice, and of
-// a stream each item comes once, in either direction.
+// idempotent call must not fail while a healthy replica is there, no non-idempotent one may be executed
+// twice, and of a stream each item comes once, in either direction.
 //
 //   tools/bench chaos --minutes 20 --seed 7
 //
@@ -143,8 +143,8 @@ class chaos {
   result<void> behave(const std::string& who, double slowness) {
     (void)control_.client<bench::Work>()
         .behave(slowness, false)
-        .on(node_id_of(cluster_.name(), who))
-        .within(300ms)
+        .to_node(node_id_of(cluster_.name(), who))
+        .timeout(300ms)
         .wait();
     return {};
   }
@@ -172,20 +172,24 @@ void print(const upload_watch::outcome& sent) {
   if (sent.failed > 0) std::printf("\nthe first upload that failed:\n%s\n\n", sent.first_problem.c_str());
 }
 
+std::filesystem::path server_program() {
+  return std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
+}
+
 result<bool> run(const settings& how, const std::filesystem::path& folder) {
   const auto executed_in = folder / "executions";
   std::filesystem::create_directories(executed_in);
-  const auto program =
-      std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
+  const auto program = server_program();
   // Who is cut off is so by his port: everything has to go there.
-  const std::vector<std::string> arguments = {"--executions", executed_in.string(), "--links.nearby=false"};
+  const std::vector<std::string> arguments = {"--executions", executed_in.string(),
+                                              "--connections.unix-sockets=false"};
   const local::cluster_file plan{"chaos", {{"worker", program, replicas, arguments}}, {}};
   auto cluster = local::start_ready(plan, folder / "cluster");
   if (!cluster) return cluster.error();
   auto control = local::observe(*cluster);
   if (!control) return control.error();
   std::array<std::unique_ptr<caller>, 2> callers;
-  for (const auto calls : {kind::idempotent, kind::unsafe}) {
+  for (const auto calls : {kind::idempotent, kind::non_idempotent}) {
     const auto nth = static_cast<slice_id>(calls);
     auto made = caller::begin(*cluster, balancing::policy_kind::dynamic_score, calls, how.load,
                               {2 * nth, 2 * nth + 1});
@@ -216,7 +220,7 @@ result<bool> run(const settings& how, const std::filesystem::path& folder) {
   for (std::size_t i = 0; i < names.size(); ++i)
     std::printf("%s%u %s", i == 0 ? "" : ", ", it.counted()[i], names[i]);
   std::printf("\n");
-  for (const auto calls : {kind::idempotent, kind::unsafe}) {
+  for (const auto calls : {kind::idempotent, kind::non_idempotent}) {
     const auto& seen = measured[static_cast<std::size_t>(calls)];
     std::printf("%-10s %9llu calls, %llu failed, p99 %s\n", std::string(to_string(calls)).c_str(),
                 static_cast<unsigned long long>(seen.calls.calls),
@@ -226,7 +230,7 @@ result<bool> run(const settings& how, const std::filesystem::path& folder) {
   print(sent);
   const auto twice = executed->executed_again(2) + executed->executed_again(3);
   const auto& safe = measured[0];
-  std::printf("%llu unsafe calls were executed twice\n", static_cast<unsigned long long>(twice));
+  std::printf("%llu non-idempotent calls were executed twice\n", static_cast<unsigned long long>(twice));
   if (safe.calls.failed > 0)
     std::printf("\nthe first idempotent one that failed:\n%s\n", safe.first_failure.c_str());
   return safe.calls.failed == 0 && twice == 0 && read.misplaced == 0 && read.broken == 0 &&
@@ -249,14 +253,15 @@ int main(int argc, char** argv) {
   parser.add_option("--streams", how.streams, "that are read meanwhile")
       ->check(CLI::Range(0, 1000))
       ->capture_default_str();
-  parser.add_option("--items", how.items, "a second, of each stream")
+  parser.add_option("--item-rate", how.items, "a second, of each stream")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
   parser.add_option("--uploads", how.uploads, "that are sent at any time")
       ->check(CLI::Range(0, 1000))
       ->capture_default_str();
   parser.footer(
-      "Exit code: 0 where no idempotent call or upload failed, no unsafe call was executed twice, and of no "
+      "Exit code: 0 where no idempotent call or upload failed, no non-idempotent call was executed twice, "
+      "and of no "
       "stream an item is missing.");
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
@@ -264,12 +269,12 @@ int main(int argc, char** argv) {
   if (network)
     how.network = &*network;
   else
-    std::fprintf(stderr, "chaos: nobody is cut off. %s\n", network.error().text.c_str());
+    std::fprintf(stderr, "chaos: nobody is cut off. %s\n", network.error().message.c_str());
   const auto folder = std::filesystem::temp_directory_path() / ("troupe-chaos-" + std::to_string(::getpid()));
   const auto held = run(how, folder);
   std::error_code ignored;
   std::filesystem::remove_all(folder, ignored);
-  if (!held) return std::fprintf(stderr, "chaos: %s\n", held.error().text.c_str()), 2;
+  if (!held) return std::fprintf(stderr, "chaos: %s\n", held.error().message.c_str()), 2;
   std::puts(*held ? "It held." : "It did not hold.");
   return *held ? 0 : 1;
 }

@@ -2,7 +2,7 @@
 //
 // It is written when an execution begins, with one write of the kernel's, so that it outlives a process that
 // is stopped or killed. The benchmark reads all files at its end, and finds in them what it wants to know:
-// which replica had which share of a slice, and whether an unsafe call was executed twice.
+// which replica had which share of a slice, and whether a non-idempotent call was executed twice.
 #pragma once
 
 #include <cstdint>

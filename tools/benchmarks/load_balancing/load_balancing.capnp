@@ -8,20 +8,20 @@ $Cxx.namespace("bench");
 
 interface Work $Troupe.service("bench.Work") $Troupe.timeout("1s") {
   repeatable @0 (number :UInt64, micros :UInt32) -> ()
-      $Troupe.safety(idempotent) $Troupe.hedge(true);
+      $Troupe.idempotency(idempotent) $Troupe.hedge(true);
   # Takes so long, times the replica's slowness. The router may do all that it can: retries, backups, hedges.
 
   once @1 (number :UInt64, micros :UInt32) -> ();
-  # The same, unsafe: after a good or a bad choice there is nothing to be done.
+  # The same, non-idempotent: after a good or a bad choice there is nothing to be done.
 
-  behave @2 (slowness :Float64, failing :Bool) -> () $Troupe.safety(idempotent);
+  behave @2 (slowness :Float64, failing :Bool) -> () $Troupe.idempotency(idempotent);
   # From now on. One replica's: callers pin it. A failing replica answers INTERNAL at once.
 
   count @3 (perSecond :UInt32, after :UInt64 $Troupe.resumeAfter) -> (numbers :Troupe.Stream(Number))
-      $Troupe.safety(readOnly);
+      $Troupe.idempotency(readOnly);
   # The numbers behind that one, without an end.
 
-  total @4 (numbers :Troupe.Stream(Number)) -> (count :UInt64, sum :UInt64) $Troupe.safety(idempotent);
+  total @4 (numbers :Troupe.Stream(Number)) -> (count :UInt64, sum :UInt64) $Troupe.idempotency(idempotent);
   # Of all that were sent.
 }
 

@@ -70,7 +70,7 @@ results sum_up(const std::vector<std::string>& policies, const std::vector<obser
   for (const auto& each : seen) {
     const auto policy = std::find(policies.begin(), policies.end(), each.policy) - policies.begin();
     rounds[{each.what, static_cast<std::size_t>(policy), each.calls}].push_back(row_of(each, executed));
-    if (each.calls != kind::unsafe) continue;
+    if (each.calls != kind::non_idempotent) continue;
     for (const auto slice : {each.numbers.settling, each.numbers.measured}) {
       found.unsafe_executions += executed.count(slice, "").all;
       found.executed_again += executed.executed_again(slice);
@@ -90,12 +90,12 @@ std::string as_table(const results& what) {
     if (last != key.what) {
       text += "\n" + std::string(to_string(key.what)) + ": " + std::string(description_of(key.what)) + "\n";
       std::snprintf(line.data(), line.size(), "%-15s %-50s | %s\n%-15s %-50s | %s\n", "",
-                    "  idempotent calls: the whole router", "  unsafe calls: the choice alone", "", columns,
-                    columns);
+                    "  idempotent calls: the whole router", "  non-idempotent calls: the choice alone", "",
+                    columns, columns);
       text += line.data();
     }
     last = key.what;
-    const auto unsafe = what.rows.find({key.what, key.policy, kind::unsafe});
+    const auto unsafe = what.rows.find({key.what, key.policy, kind::non_idempotent});
     std::snprintf(line.data(), line.size(), "%-15s %s | %s\n", what.policies[key.policy].c_str(),
                   half_line(idempotent).c_str(),
                   unsafe == what.rows.end() ? "" : half_line(unsafe->second).c_str());
@@ -105,7 +105,7 @@ std::string as_table(const results& what) {
       "\nTimes in ms, of answered calls, from when they should have left. Share: of what was executed, by "
       "the "
       "affected\nreplica. Att.: attempts a call.\n\n";
-  text += std::to_string(what.unsafe_executions) + " executions of unsafe calls, " +
+  text += std::to_string(what.unsafe_executions) + " executions of non-idempotent calls, " +
           std::to_string(what.executed_again) + " calls executed more than once\n";
   return text;
 }
@@ -131,8 +131,8 @@ std::string as_json(const results& what, const load_plan& load, double seconds, 
                     {"seed", load.seed},
                     {"rounds", rounds},
                     {"replicas", replicas},
-                    {"unsafeExecutions", what.unsafe_executions},
-                    {"unsafeExecutedAgain", what.executed_again},
+                    {"nonIdempotentExecutions", what.unsafe_executions},
+                    {"nonIdempotentExecutedAgain", what.executed_again},
                     {"rows", std::move(rows)}};
   return all.dump(2) + "\n";
 }

@@ -27,7 +27,7 @@ local::cluster_file plan(const std::filesystem::path& executions) {
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
   const std::vector<std::string> arguments = {"--executions", executions.string()};
   auto cold = arguments;
-  cold.insert(cold.end(), {"--cold-factor", "10", "--cold-for", "3s"});
+  cold.insert(cold.end(), {"--cold-factor", "10", "--cold-duration", "3s"});
   return {"choice", {{"worker", program, replicas, arguments}, {"newcomer", program, 0, cold}}, {}};
 }
 
@@ -100,7 +100,7 @@ result<fixture> fixture::set(const std::filesystem::path& folder) {
 result<void> fixture::behave(double slowness, bool failing) {
   const auto who = node_id_of(cluster_.name(), victim);
   const auto done =
-      control_.client<bench::Work>().behave(slowness, failing).on(who).within(ask_within).wait();
+      control_.client<bench::Work>().behave(slowness, failing).to_node(who).timeout(ask_within).wait();
   if (!done) return error{done.error().code, done.error().explain()};
   return {};
 }

@@ -24,7 +24,7 @@ void stream_watch::read(const client<bench::Work>& from, std::uint32_t per_secon
       own.came(number->getValue(), runtime::now());
     }
   } catch (const call_failed& broke) {
-    problem = broke.problem().explain();
+    problem = broke.error().explain();
   }
   const std::lock_guard held(mutex_);
   seen_.items += own.items;

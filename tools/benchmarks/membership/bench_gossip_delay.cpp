@@ -87,7 +87,7 @@ delays ping(const membership::member& whom, const std::string& cluster, duration
   membership::packet asked;
   asked.kind = membership::packet_kind::ping;
   asked.from = {node_id_of(cluster, "a passer-by"), epoch{1}};
-  asked.target = asked.receiver = whom.self;
+  asked.target = asked.receiver = whom.id;
   delays found;
   for (const auto end = runtime::now() + how_long; runtime::now() < end;) {
     ++asked.sequence;
@@ -120,14 +120,14 @@ void print(const char* when, const delays& of, double calls) {
 
 int run(int seconds, int window) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
-  if (!file) return std::fprintf(stderr, "%s\n", file.error().text.c_str()), 1;
+  if (!file) return std::fprintf(stderr, "%s\n", file.error().message.c_str()), 1;
   for (auto& group : file->groups) group.replicas = 1;
   const auto folder =
       std::filesystem::temp_directory_path() / ("troupe-bench-gossip-delay-" + std::to_string(::getpid()));
   auto cluster = local::start_ready(*file, folder);
-  if (!cluster) return std::fprintf(stderr, "%s\n", cluster.error().text.c_str()), 1;
+  if (!cluster) return std::fprintf(stderr, "%s\n", cluster.error().message.c_str()), 1;
   auto caller = local::observe(*cluster);
-  if (!caller) return std::fprintf(stderr, "%s\n", caller.error().text.c_str()), 1;
+  if (!caller) return std::fprintf(stderr, "%s\n", caller.error().message.c_str()), 1;
   const auto members = caller->members();
   const auto how_long = std::chrono::seconds(seconds);
   std::puts("Transport: Unix sockets for calls, UDP over loopback for gossip");
@@ -153,7 +153,7 @@ int main(int argc, char** argv) {
   int seconds = 20;
   int window = 256;
   parser.add_option("--seconds", seconds, "of each kind")->check(CLI::Range(1, 600))->capture_default_str();
-  parser.add_option("--window", window, "calls under way at once")
+  parser.add_option("--concurrency", window, "calls under way at once")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   CLI11_PARSE(parser, argc, argv);

@@ -239,7 +239,7 @@ int main(int argc, char** argv) {
   if (const auto own = bench::enter_own_network(); !own)
     std::fprintf(stderr,
                  "bench_membership: no network of its own (%s): bytes are everybody's on the loopback\n",
-                 own.error().text.c_str());
+                 own.error().message.c_str());
   const bool serf = is_installed("serf");
   if (!serf) std::fprintf(stderr, "bench_membership: serf is not installed, so only ours is measured\n");
   const auto program =

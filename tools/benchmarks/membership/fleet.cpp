@@ -57,7 +57,7 @@ agent_kind troupe_nodes(const std::string& program, const std::string& profile) 
             std::vector<std::string> all = {of.program, "--name",         name,
                                             "--listen", address(port),    "--profile",
                                             of.profile, "--pool-threads", "1"};
-            all.emplace_back("--links.nearby=false");  // state sync over TCP, as in Serf
+            all.emplace_back("--connections.unix-sockets=false");  // state sync over TCP, as in Serf
             if (seed != 0) all.insert(all.end(), {"--join", address(seed)});
             return all;
           },

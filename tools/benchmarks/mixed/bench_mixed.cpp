@@ -39,14 +39,14 @@ struct mixture {
   double awaiting = 0;         // share of the calls that await 200 ms instead
   unsigned full = 0;           // replicas whose room is taken, all of it
   unsigned declining = 0;      // replicas that answer with an error at once
-  unsigned in_flight_max = 0;  // 0: as usual
+  unsigned max_in_flight = 0;  // 0: as usual
 };
 
 constexpr mixture all_mixtures[] = {
     {.title = "alone"},
     {.title = "100 long polls open on each", .polls = 100},
     {.title = "a tenth awaits 200 ms, half loaded", .per_second = 1500, .awaiting = .1},
-    {.title = "2 of 5 full", .replicas = 5, .full = 2, .in_flight_max = 40},
+    {.title = "2 of 5 full", .replicas = 5, .full = 2, .max_in_flight = 40},
     {.title = "1 of 5 declines at once", .replicas = 5, .declining = 1},
     {.title = "3 of 4 decline at once", .replicas = 4, .declining = 3},
 };
@@ -61,8 +61,8 @@ struct settings {
 result<local::local_cluster> start(const mixture& what, const settings& how) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_mixed_server";
   std::vector<std::string> arguments;
-  if (what.in_flight_max > 0)
-    arguments = {"--service", "bench.Worker:hosting.in_flight_max=" + std::to_string(what.in_flight_max)};
+  if (what.max_in_flight > 0)
+    arguments = {"--service", "bench.Worker:hosting.max_in_flight=" + std::to_string(what.max_in_flight)};
   const local::cluster_file plan{"mixed", {{"worker", program, what.replicas, arguments}}, {}};
   return local::start_ready(plan, how.folder);
 }
@@ -76,13 +76,13 @@ void prepare(const mixture& what, const std::string& cluster, node& by) {
   const auto poll = [&](unsigned i, unsigned times) {
     for (unsigned k = 0; k < times; ++k)
       service.poll(millis)
-          .on(replica(i))
-          .within(2 * poll_lasts)
-          .as(criticality::critical)
+          .to_node(replica(i))
+          .timeout(2 * poll_lasts)
+          .criticality(criticality::critical)
           .then([](const auto&) {});
   };
-  for (unsigned i = 0; i < what.replicas; ++i) poll(i, i < what.full ? what.in_flight_max : what.polls);
-  for (unsigned i = 0; i < what.declining; ++i) (void)service.behave(true).on(replica(i)).wait();
+  for (unsigned i = 0; i < what.replicas; ++i) poll(i, i < what.full ? what.max_in_flight : what.polls);
+  for (unsigned i = 0; i < what.declining; ++i) (void)service.behave(true).to_node(replica(i)).wait();
   std::this_thread::sleep_for(500ms);
 }
 
@@ -130,7 +130,7 @@ int main(int argc, char** argv) {
   parser.add_option("--policy", how.policy, "of the caller that is measured");
   CLI11_PARSE(parser, argc, argv);
   if (const auto known = balancing::parse_policy_kind(how.policy); !known)
-    return std::fprintf(stderr, "bench_mixed: %s\n", known.error().text.c_str()), 1;
+    return std::fprintf(stderr, "bench_mixed: %s\n", known.error().message.c_str()), 1;
   signal(SIGPIPE, SIG_IGN);
   how.folder = std::filesystem::temp_directory_path() / ("troupe-bench-mixed-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
@@ -139,6 +139,6 @@ int main(int argc, char** argv) {
   for (const auto& each : all_mixtures) {
     if (std::string_view(each.title).find(how.only) == std::string_view::npos) continue;
     if (const auto finished = run_scenario(each, how); !finished)
-      return std::fprintf(stderr, "bench_mixed: %s: %s\n", each.title, finished.error().text.c_str()), 1;
+      return std::fprintf(stderr, "bench_mixed: %s: %s\n", each.title, finished.error().message.c_str()), 1;
   }
 }

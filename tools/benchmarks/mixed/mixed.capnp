@@ -12,6 +12,6 @@ interface Worker $Troupe.service("bench.Worker") $Troupe.timeout("1s") {
   poll @1 (millis :UInt32) -> () $Troupe.timeout("60s");
   # Awaits so long, and needs nobody meanwhile.
 
-  behave @2 (declines :Bool) -> () $Troupe.safety(idempotent);
+  behave @2 (declines :Bool) -> () $Troupe.idempotency(idempotent);
   # From now on; one replica's: callers pin it. One that declines answers `work` with FAILED_PRECONDITION at once.
 }

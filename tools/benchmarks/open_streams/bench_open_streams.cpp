@@ -38,7 +38,7 @@ result<void> measure(unsigned streams, bool unread, bool sleeping, const std::fi
   const auto program =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_open_streams_server";
   const local::cluster_file plan{
-      "streams", {{"source", program, 1, {"--server.streams-max", std::to_string(streams + 10)}}}, {}};
+      "streams", {{"source", program, 1, {"--server.max-streams", std::to_string(streams + 10)}}}, {}};
   auto cluster = local::start_ready(plan, folder);
   if (!cluster) return cluster.error();
   auto caller = local::observe(*cluster);
@@ -51,7 +51,7 @@ result<void> measure(unsigned streams, bool unread, bool sleeping, const std::fi
   open.reserve(streams);
   const auto open_one = [&]() -> result<void> {
     auto one = source.watch(unread, sleeping).wait();
-    if (!one) return error{one.error().code, one.error().text};
+    if (!one) return error{one.error().code, one.error().message};
     if (!unread && !one.next().wait()) return {code::unavailable, "a stream ended at once"};
     open.push_back(std::move(one));
     return {};
@@ -92,6 +92,6 @@ int main(int argc, char** argv) {
   const auto folder =
       std::filesystem::temp_directory_path() / ("troupe-bench-streams-" + std::to_string(::getpid()));
   if (const auto done = measure(streams, unread, sleeping, folder); !done)
-    return std::fprintf(stderr, "bench_open_streams: %s\n", done.error().text.c_str()), 1;
+    return std::fprintf(stderr, "bench_open_streams: %s\n", done.error().message.c_str()), 1;
   return 0;
 }

@@ -38,8 +38,9 @@ json count_actors(const connection& to, const actors_options& wanted) {
   json nodes = json::array(), busiest = json::array(), largest = json::array();
   std::vector<membership::member> keeping;
   const auto replicas = to.serving(wanted.service);
-  const auto counted = fan_out(
-      replicas, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
+  const auto counted = fan_out(replicas, [&](const auto& one) {
+    return to.admin().services().to_node(one.id.node).timeout(ask_within);
+  });
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (!counted[i]) {
       say_missing(replicas[i].name, counted[i].error());
@@ -53,7 +54,7 @@ json count_actors(const connection& to, const actors_options& wanted) {
     }
   }
   const auto ranked = fan_out(keeping, [&](const auto& one) {
-    return to.admin().actors(wanted.service, static_cast<std::uint8_t>(wanted.most)).on(one.self.node);
+    return to.admin().actors(wanted.service, static_cast<std::uint8_t>(wanted.most)).to_node(one.id.node);
   });
   for (std::size_t i = 0; i < keeping.size(); ++i) {
     if (!ranked[i]) {
@@ -95,12 +96,12 @@ void show_actors(const common_options& common, const actors_options& wanted) {
                                  {"LIVE", "live"},
                                  {"MEMORY", "bytes"},
                                  {"ACTIVATIONS", "activations"},
-                                 {"HANDED OVER", "handedOver"},
+                                 {"HANDED OVER", "handoffs"},
                                  {"SAVES", "saves"},
-                                 {"STALE", "staleSaves"},
+                                 {"STALE", "saveConflicts"},
                                  {"FAILED", "failedSaves"}});
   for (const auto& each : all.at("nodes"))
-    if (const auto why = each.value("trouble", ""); !why.empty())
+    if (const auto why = each.value("error", ""); !why.empty())
       print_line(each.value("node", "") + " may not serve its keys: " + why);
   if (all.at("busiest").empty()) return;
   print_line("");
@@ -117,7 +118,7 @@ void add_actors_command(command_line& to) {
       "actors", "Shows how many virtual actors live where, the busiest, and the largest.",
       "  troupe actors bank.Account\n", [&common = to.common, wanted] { show_actors(common, *wanted); });
   command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
-  command->add_option("--most", wanted->most, "of the busiest, and of the largest")
+  command->add_option("--limit", wanted->most, "of the busiest, and of the largest")
       ->check(CLI::Range(1, 255))
       ->capture_default_str();
 }

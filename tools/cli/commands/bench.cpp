@@ -42,19 +42,19 @@ traffic::plan bench_plan(const bench_options& wanted) {
 }
 
 void bench(const common_options& common, const bench_options& wanted) {
-  if (wanted.lasts == 0ns) throw stopped(usage_error, "--for is more than 0s");
+  if (wanted.lasts == 0ns) throw stopped(usage_error, "--duration is more than 0s");
   const auto text = params_text(wanted.json);
   connection to(common);
   const auto named = to.target_of(wanted.method);
   const auto interface = to.describe(named.service);
   const auto& method = find_method(interface, named.method);
-  if (method.item || method.sent)
+  if (method.result_item_type || method.param_item_type)
     throw stopped(usage_error, wanted.method + " has a stream: bench times calls that have one answer");
   auto params = take(traffic::params_template::parse(method, text, content_of), usage_error);
 
   random_source random(wanted.seed);
   auto plan = bench_plan(wanted);
-  plan.make = [&, by = to.observer().reflective()](std::uint64_t) -> result<traffic::any_call> {
+  plan.make = [&, by = to.observer().dynamic_client()](std::uint64_t) -> result<traffic::any_call> {
     const auto drawn = params.draw(random);
     if (!drawn) return drawn.error();
     return by.start(method, *drawn);
@@ -74,9 +74,10 @@ void add_bench_command(command_line& to) {
   auto* command = to.add_command(
       "bench", "Puts a load on a method: calls a second, times and errors, by replica.",
       "  troupe bench shop.Cart.get '{\"user\": \"user{1..1000}\"}' --rate 5000    how long calls take\n"
-      "  troupe bench shop.Cart.get '{\"user\": \"ann\"}' --in-flight 64           how many it takes\n"
-      "  troupe bench shop.Cart.add @item.json --rate 500 --for 1m --expect p99=2ms,errors=0\n"
-      "\nWithout --rate or --in-flight one call follows the other. The calls are real, and change what they "
+      "  troupe bench shop.Cart.get '{\"user\": \"ann\"}' --concurrency 64         how many it takes\n"
+      "  troupe bench shop.Cart.add @item.json --rate 500 --duration 1m --expect p99=2ms,errors=0\n"
+      "\nWithout --rate or --concurrency one call follows the other. The calls are real, and change what "
+      "they "
       "change.\n",
       [&common = to.common, wanted] { bench(common, *wanted); });
   command->add_option("SERVICE.METHOD", wanted->method, "as troupe services and troupe describe show them")
@@ -89,7 +90,8 @@ void add_bench_command(command_line& to) {
                          ->check(number_between("0.01", "1000000"));
   command->add_flag("--poisson", wanted->poisson, "at random times, as many users call; else evenly")
       ->needs(rate);
-  auto* const lasts = add_duration(command, "--for", wanted->lasts, "how long to go on; 10s unless said");
+  auto* const lasts =
+      add_duration(command, "--duration", wanted->lasts, "how long to go on; 10s unless said");
   command->add_option("--calls", wanted->calls, "so many instead")
       ->check(CLI::Range(1, 1'000'000'000))
       ->excludes(lasts);

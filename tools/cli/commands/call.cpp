@@ -70,8 +70,8 @@ void send_lines(const reflection::method_view& method, Stream& to) {
     if (line.empty()) continue;
     capnp::MallocMessageBuilder message;
     const auto item = message.getRoot<capnp::AnyPointer>();
-    if (const auto filled = reflection::fill_item(line, *method.sent, item, content_of); !filled)
-      throw stopped(usage_error, filled.error().text);
+    if (const auto filled = reflection::fill_item(line, *method.param_item_type, item, content_of); !filled)
+      throw stopped(usage_error, filled.error().message);
     if (!to.send(item.asReader()).wait()) return;
   }
 }
@@ -86,20 +86,20 @@ void print_stream(const reflection::method_view& method, Stream& items) {
   };
   if (method.results.getFields().size() > 1) print(*items, method.results);
   try {
-    while (const auto item = items.next().wait()) print(*item, *method.item);
+    while (const auto item = items.next().wait()) print(*item, *method.result_item_type);
   } catch (const call_failed& broke) {
-    throw stopped(failed, broke.problem());
+    throw stopped(failed, broke.error());
   }
 }
 
 /// Of a method with streams: what is read from standard input goes there while what comes is printed.
 void call_with_streams(const reflection::dynamic_client& by, const reflection::method_view& method,
                        capnp::DynamicStruct::Reader params, const auto& prepared) {
-  if (!method.sent) {
+  if (!method.param_item_type) {
     auto items = prepared(by.start_stream(method, params)).wait();
     return print_stream(method, items);
   }
-  if (!method.item) {
+  if (!method.result_item_type) {
     auto sending = prepared(by.start_upload(method, params)).wait();
     if (!sending) throw stopped(failed, sending.error());
     send_lines(method, sending);
@@ -108,16 +108,16 @@ void call_with_streams(const reflection::dynamic_client& by, const reflection::m
         take(reflection::to_json_text(answer->template getAs<capnp::DynamicStruct>(method.results))).c_str());
     return;
   }
-  auto both = prepared(by.start_exchange(method, params)).wait();
+  auto both = prepared(by.start_bidi(method, params)).wait();
   auto sent = std::async(std::launch::async, [&] {
     if (!both) return;
     try {
       send_lines(method, both);
     } catch (...) {
-      both.end();  // or what comes would never end
+      both.close_send();  // or what comes would never end
       throw;
     }
-    both.end();
+    both.close_send();
   });
   print_stream(method, both);
   sent.get();
@@ -135,35 +135,36 @@ void call(const common_options& common, const call_options& options) {
   const auto service = options.method.substr(0, dot);
   const auto interface = options.idl.empty() ? to.describe(service) : declared_in_file(options, service);
   const auto& method = find_method(interface, options.method.substr(dot + 1));
-  if (method.sent && options.json == "-")
+  if (method.param_item_type && options.json == "-")
     throw stopped(usage_error,
                   "stdin has the items of " + options.method + ": say its parameters as JSON, or @FILE");
   capnp::MallocMessageBuilder message;
   auto params = message.initRoot<capnp::DynamicStruct>(method.params);
   if (const auto filled = fill_params(method, text, params, content_of); !filled)
-    throw stopped(usage_error, filled.error().text);
+    throw stopped(usage_error, filled.error().message);
 
   const auto as_said = [&](auto made) {
-    for (const auto& [key, value] : options.metadata) made = std::move(made).with(key, value);
-    return options.timeout > duration::zero() ? std::move(made).within(options.timeout) : std::move(made);
+    for (const auto& [key, value] : options.metadata) made = std::move(made).metadata(key, value);
+    return options.timeout > duration::zero() ? std::move(made).timeout(options.timeout) : std::move(made);
   };
-  if (method.item || method.sent) {
+  if (method.result_item_type || method.param_item_type) {
     if (options.all) throw stopped(usage_error, options.method + " has a stream: ask one replica, --node");
-    return call_with_streams(to.observer().reflective(), method, params.asReader(), [&](auto made) {
+    return call_with_streams(to.observer().dynamic_client(), method, params.asReader(), [&](auto made) {
       return options.on.empty() ? as_said(std::move(made))
-                                : as_said(std::move(made)).on(to.require(options.on));
+                                : as_said(std::move(made)).to_node(to.require(options.on));
     });
   }
-  const auto start = [&] { return as_said(to.observer().reflective().start(method, params.asReader())); };
+  const auto start = [&] { return as_said(to.observer().dynamic_client().start(method, params.asReader())); };
   const auto text_of = [&](const auto& reply) {
     return take(reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)));
   };
   if (options.all) {
     const auto asked = to.serving(interface.service());
-    const auto told = fan_out(asked, [&](const auto& one) { return start().on(one.self.node); });
+    const auto told = fan_out(asked, [&](const auto& one) { return start().to_node(one.id.node); });
     return print_answers(common, asked, told, text_of);
   }
-  const auto reply = need(options.on.empty() ? start().wait() : start().on(to.require(options.on)).wait());
+  const auto reply =
+      need(options.on.empty() ? start().wait() : start().to_node(to.require(options.on)).wait());
   std::puts(text_of(reply).c_str());
 }
 
@@ -194,7 +195,7 @@ void add_call_command(command_line& to) {
       command->add_option("--idl", options->idl, "the schema, instead of the one that a node tells")
           ->type_name("FILE");
   command->add_option("-I,--import-path", options->imports, "where its import \"/...\" is searched")
-      ->type_name("FOLDER")
+      ->type_name("DIR")
       ->allow_extra_args(false)
       ->needs(by_file);
   add_metadata_option(command, options->metadata);

@@ -33,7 +33,7 @@ void calls(const common_options& common, const calls_options& wanted) {
   std::vector<listed> all;
   const auto asked = to.answering(wanted.node);
   auto told = fan_out(asked, [&](const auto& one) {
-    return to.admin().calls(wanted.service, wanted.most).on(one.self.node).within(ask_within);
+    return to.admin().calls(wanted.service, wanted.most).to_node(one.id.node).timeout(ask_within);
   });
   stop_if_all_denied(told);
   for (std::size_t i = 0; i < asked.size(); ++i) {
@@ -63,8 +63,8 @@ void calls(const common_options& common, const calls_options& wanted) {
     shown.push_back(std::move(entry));
     rows.add({duration_text(one.call.getAgoMicros()), text_of(one.call.getName()), one.node,
               text_of(one.call.getService()) + "." + text_of(one.call.getMethod()),
-              std::to_string(one.call.getAttempts().size()), duration_text(one.call.getTookMicros()),
-              text_of(one.call.getCode()), text_of(one.call.getKeptFor())});
+              std::to_string(one.call.getAttempts().size()), duration_text(one.call.getElapsedMicros()),
+              text_of(one.call.getCode()), text_of(one.call.getRecordReason())});
   }
   if (common.format == format::json)
     print_json(json::object({{"calls", std::move(shown)}}));
@@ -78,11 +78,11 @@ void add_calls_command(command_line& to) {
   const auto listed = std::make_shared<calls_options>();
   auto* command = to.add_command(
       "calls", "Lists recent calls that failed, were repeated, declined or slow, and a sample of the others.",
-      "  troupe calls\n  troupe calls shop.Cart --node web-1 --most 50\n",
+      "  troupe calls\n  troupe calls shop.Cart --node web-1 --limit 50\n",
       [&common = to.common, listed] { calls(common, *listed); });
   command->add_option("SERVICE", listed->service, "only calls to it");
   command->add_option("--node", listed->node, "only calls that this one made")->type_name("NODE");
-  command->add_option("--most", listed->most, "how many")->check(CLI::Range(1, 1000))->type_name("N");
+  command->add_option("--limit", listed->most, "how many")->check(CLI::Range(1, 1000))->type_name("N");
 }
 
 }  // namespace troupe::command

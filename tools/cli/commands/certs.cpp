@@ -69,8 +69,8 @@ void keep_others(const std::string& file, const principal& who) {
   const auto there = security::read_credentials_file(file);
   if (there ? there->who == who : there.error().code == code::not_found) return;
   throw stopped(failed, file + " is not written over: " +
-                            (there ? "it is that of " + to_string(there->who) : there.error().text) +
-                            ". Say another name with --to");
+                            (there ? "it is that of " + to_string(there->who) : there.error().message) +
+                            ". Say another name with --out");
 }
 
 void issue(const common_options& common, const certs_options& wanted) {
@@ -114,23 +114,23 @@ void show_certificate(const common_options& common, const certs_options& wanted)
     }
     if (!found && found.error().code != code::not_found) {
       sound = false;
-      shown.add({file, {found.error().text, colour::red}, "", "", ""});
-      all.push_back(json::object({{"file", file}, {"problem", found.error().text}}));
+      shown.add({file, {found.error().message, colour::red}, "", "", ""});
+      all.push_back(json::object({{"file", file}, {"error", found.error().message}}));
       continue;
     }
     const auto read = take(found);
     const auto counts = security::check(read, std::time(nullptr));
     sound = sound && counts;
-    const auto problem = counts ? std::string() : counts.error().text;
+    const auto problem = counts ? std::string() : counts.error().message;
     const auto days = (read.ends - std::int64_t{std::time(nullptr)}) / (24 * 3600);
     shown.add({file, to_string(read.who), std::to_string(days) + " days",
                std::to_string(read.roots.size()) + (read.roots.size() == 1 ? " root" : " roots"),
                counts ? cell("yes", colour::green) : cell(problem, colour::red)});
     all.push_back(json::object({{"file", file},
                                 {"id", to_string(read.who)},
-                                {"ends", read.ends},
+                                {"expiresAt", read.ends},
                                 {"roots", read.roots.size()},
-                                {"problem", problem}}));
+                                {"error", problem}}));
   }
   if (common.format == format::json)
     print_json(json::object({{"certificates", std::move(all)}}));
@@ -163,16 +163,15 @@ void add_certs_command(command_line& to) {
   command->add_option("ACTION", wanted->action, "init, issue, show or check")
       ->required()
       ->check(CLI::IsMember({"init", "issue", "show", "check"}));
-  command->add_option("WHAT", wanted->words, "init: the cluster's name; issue: a NAME; show, check: FILES");
+  command->add_option("ARG", wanted->words, "init: the cluster's name; issue: a NAME; show, check: FILES");
   command->add_option("--kind", wanted->kind, "issue: whom it is for (node)")
       ->check(CLI::IsMember({"node", "client", "operator"}));
   command->add_option("--days", wanted->days, "how long it counts: 3650 for an authority, else 90")
       ->check(CLI::Range(1e-6, days_max));
-  command->add_option("--authority", wanted->authority, "issue: who signs it (authority.pem)")
+  command->add_option("--ca", wanted->authority, "issue: who signs it (authority.pem)")->type_name("FILE");
+  command->add_option("--trust", wanted->believed, "issue: authorities that are believed as well")
       ->type_name("FILE");
-  command->add_option("--believe", wanted->believed, "issue: authorities that are believed as well")
-      ->type_name("FILE");
-  command->add_option("--to", wanted->file, "where it is written (authority.pem, NAME.pem)")
+  command->add_option("--out", wanted->file, "where it is written (authority.pem, NAME.pem)")
       ->type_name("FILE");
 }
 

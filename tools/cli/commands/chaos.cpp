@@ -41,7 +41,7 @@ result<void> take_step(const common_options& common, const chaos_step& step, con
   const auto ran = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), words,
                                   [&] { return until.goes_on() && runtime::now() < end; });
   if (ran) return {};
-  const auto why = runtime::now() < end ? ran.error().text
+  const auto why = runtime::now() < end ? ran.error().message
                                         : "not done within its timeout of " + format_duration(step.timeout);
   return error{ran.error().code, step.line + ": " + why};
 }
@@ -55,7 +55,7 @@ chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_
     if (const auto taken = take_step(common, step, until))
       until.pause(step.lasts);
     else
-      played.objections.push_back(taken.error().text);
+      played.objections.push_back(taken.error().message);
     played.loads.back()->stop_sending();
     if (!until.goes_on()) played.objections.emplace_back("it was interrupted");
     if (!played.objections.empty()) break;
@@ -63,7 +63,7 @@ chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_
   const until_interrupted once_more(duration::max());
   for (const auto& step : plan.finally)
     if (const auto taken = take_step(common, step, once_more); !taken)
-      played.objections.push_back(taken.error().text);
+      played.objections.push_back(taken.error().message);
   return played;
 }
 
@@ -108,7 +108,7 @@ void judge_plan(const common_options& common, const chaos_plan& plan, chaos_run 
                  {"calls", calls},
                  {"errors", errors},
                  {"steps", steps},
-                 {"objections", objections}});
+                 {"violations", objections}});
   if (!objections.empty()) throw stopped(failed, joined(objections, "\n"));
 }
 
@@ -134,8 +134,8 @@ A plan:
   method = "shop.Cart.get"
   params = '{"user": "user{1..100}"}'
   [[step]]
-  run = "pause cart-2"             # a verb of this command
-  for = "5s"                       # until the next step
+  run = "pause cart-2"             # a troupe command
+  wait_after = "5s"                # until the next step
   [expect]
   errors = 0                       # in all
   p99 = "250ms"                    # in each step

@@ -107,15 +107,15 @@ void print_completions(const CLI::App& command, const std::string& line) {
 void add_completion_command(command_line& to) {
   const auto shell = std::make_shared<std::string>("bash");
   const auto line = std::make_shared<std::string>();
-  auto* command = to.add_command("completion",
-                                 "Prints what makes a shell complete verbs, options and the names of nodes.",
-                                 "  source <(troupe completion bash)\n"
-                                 "  troupe completion zsh >$fpath[1]/_troupe\n"
-                                 "  troupe completion fish | source\n",
-                                 [&app = to.app, shell, line] {
-                                   if (!line->empty()) return print_completions(app, *line);
-                                   std::fputs(completion_scripts.at(*shell), stdout);
-                                 });
+  auto* command = to.add_command(
+      "completion", "Prints what makes a shell complete commands, options and the names of nodes.",
+      "  source <(troupe completion bash)\n"
+      "  troupe completion zsh >$fpath[1]/_troupe\n"
+      "  troupe completion fish | source\n",
+      [&app = to.app, shell, line] {
+        if (!line->empty()) return print_completions(app, *line);
+        std::fputs(completion_scripts.at(*shell), stdout);
+      });
   command->add_option("SHELL", *shell, "bash unless said")->check(CLI::IsMember(completion_scripts));
   command->add_option("--line", *line, "print how this line may go on: what the scripts ask");
 }

@@ -37,9 +37,9 @@ json params_json(const reflection::method_view& of) {
 }
 
 json method_json(const reflection::method_view& of) {
-  const auto& traits = of.facts.traits;
+  const auto& traits = of.info.traits;
   json shown =
-      json::object({{"name", of.facts.name}, {"params", params_json(of)}, {"signature", of.signature()}});
+      json::object({{"name", of.info.name}, {"params", params_json(of)}, {"signature", of.signature()}});
   for (const auto& trait : rpc::declared_traits()) shown[std::string(trait.name)] = trait.text(traits);
   shown["timeoutMicros"] = to_micros(traits.timeout);
   shown["affinityKey"] = affinity_name(of);
@@ -48,12 +48,12 @@ json method_json(const reflection::method_view& of) {
 
 void print_methods(const reflection::interface_view& of) {
   std::vector<column> columns{{"METHOD"}};
-  for (const auto& trait : rpc::declared_traits()) columns.push_back({upper(trait.name)});
+  for (const auto& trait : rpc::declared_traits()) columns.push_back({upper(trait.member)});
   columns.insert(columns.end(), {{"AFFINITY"}, {"PARAMETERS -> RESULTS"}});
   table shown(std::move(columns));
   for (const auto& one : of.methods()) {
-    std::vector<cell> row{one.facts.name};
-    for (const auto& trait : rpc::declared_traits()) row.emplace_back(trait.text(one.facts.traits));
+    std::vector<cell> row{one.info.name};
+    for (const auto& trait : rpc::declared_traits()) row.emplace_back(trait.text(one.info.traits));
     row.emplace_back(one.affinity.empty() ? "-" : affinity_name(one));
     row.emplace_back(reflection::fields_text(one.params) + " -> " + reflection::fields_text(one.results));
     shown.add(std::move(row));
@@ -80,7 +80,7 @@ void describe_method(const common_options& common, const reflection::interface_v
   std::puts(method.signature().c_str());
   std::vector<std::string> declared;
   for (const auto& trait : rpc::declared_traits())
-    declared.push_back(std::string(trait.name) + " " + trait.text(method.facts.traits));
+    declared.push_back(std::string(trait.name) + " " + trait.text(method.info.traits));
   if (!method.affinity.empty()) declared.push_back("affinity " + affinity_name(method));
   print_line("  " + joined(declared));
   print_types({method.params, method.results});

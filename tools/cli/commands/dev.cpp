@@ -179,7 +179,7 @@ class dev_loop {
     if (!here_) return;
     for (const auto& node : here_->nodes())
       if (node.state == local::process_state::exited && told_ended_.insert(node.started_micros).second)
-        tell("ended",
+        tell("exited",
              node.name + " " + (node.ending.empty() ? "has ended" : node.ending) + ": see troupe logs " +
                  node.name,
              {{"node", node.name}});
@@ -228,7 +228,7 @@ void add_dev_command(command_line& to) {
                      "  troupe dev --build 'cmake --build build --target cart'\n"
                      "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
                      [&common = to.common, options] { develop(common, *options); });
-  command->add_option("FOLDER", options->folder, "with a cluster.toml and the sources; without, this one");
+  command->add_option("DIR", options->folder, "with a cluster.toml and the sources; without, this one");
   command->add_option("--build", options->build, "what builds it; without, CMake, into build")
       ->type_name("COMMAND");
   command

@@ -22,7 +22,8 @@ struct docs_section {
   std::string text;
 };
 
-/// In lower case, with one '-' for whatever stands between words: so `drain_limit` is found by "Drain limit".
+/// In lower case, with one '-' for whatever stands between words: so `drain_timeout` is found by "Drain
+/// timeout".
 std::string docs_slug(const std::string& text) {
   std::string slug;
   for (const char each : CLI::detail::to_lower(text))
@@ -97,7 +98,7 @@ void list_docs(const common_options& common, const std::vector<docs_section>& se
   auto list = nlohmann::ordered_json::array();
   table shown({{"PAGE"}, {"ABOUT"}});
   for (const auto& each : sections) {
-    list.push_back({{"page", each.name}, {"about", each.title}});
+    list.push_back({{"page", each.name}, {"title", each.title}});
     shown.add({each.name, each.title});
   }
   if (common.format == format::json) return print_json(list);

@@ -20,7 +20,7 @@ void down(const common_options& common, duration limit) {
     std::fprintf(stderr, "troupe: killed, as they had not ended after %s: %s\n",
                  format_duration(limit).c_str(), joined(forced).c_str());
   print_outcome(common, here.name() + ": ended " + std::to_string(count) + " nodes",
-                json::object({{"cluster", here.name()}, {"ended", count}, {"killed", forced}}));
+                json::object({{"cluster", here.name()}, {"stopped", count}, {"killed", forced}}));
 }
 
 }  // namespace

@@ -65,17 +65,17 @@ class method_names {
     std::vector<std::string> names;
     if (described_)
       for (const auto& one : described_->methods())
-        if (one.facts.ordinal == ordinal && (interface_id == 0 || one.facts.interface_id == interface_id))
-          names.push_back(one.facts.name);
+        if (one.info.ordinal == ordinal && (interface_id == 0 || one.info.interface_id == interface_id))
+          names.push_back(one.info.name);
     return names.empty() ? "method " + std::to_string(ordinal) : joined(names, "|");
   }
   std::string declared_policy() const { return described_ ? std::string(described_->policy()) : ""; }
-  const reflection::method& facts_of(const std::string& name) const {
+  const reflection::method_info& facts_of(const std::string& name) const {
     if (described_)
-      if (const auto* found = described_->find(name)) return found->facts;
+      if (const auto* found = described_->find(name)) return found->info;
     std::vector<std::string> names;
     if (described_)
-      for (const auto& one : described_->methods()) names.push_back(one.facts.name);
+      for (const auto& one : described_->methods()) names.push_back(one.info.name);
     throw stopped(nothing_there, "there is no method '" + name + "'" + instead_of(name, names));
   }
   /// What leads a call with these parameters to a replica; nothing where they don't.
@@ -85,7 +85,7 @@ class method_names {
     capnp::MallocMessageBuilder message;
     auto filled = message.initRoot<capnp::DynamicStruct>(called->params);
     if (const auto done = reflection::fill_params(*called, params, filled); !done)
-      throw stopped(usage_error, done.error().text);
+      throw stopped(usage_error, done.error().message);
     return reflection::affinity_key(*called, filled.asReader());
   }
 
@@ -136,7 +136,7 @@ void print_candidates(admin::Explanation::Reader told) {
     }
     if (scored) row.emplace_back(fixed(candidate.getScore(), 3));
     if (weighted) row.emplace_back(std::to_string(candidate.getWeight()));
-    for (const auto share : {candidate.getNext(), candidate.getShare()})
+    for (const auto share : {candidate.getPickProbability(), candidate.getShare()})
       row.emplace_back(fixed(share * 100, 0) + " %");
     row.emplace_back(std::to_string(candidate.getInFlight()));
     const auto state = text_of(candidate.getState()), brief = state.substr(0, state.find_first_of(":,"));
@@ -205,19 +205,21 @@ std::string why_not(admin::Explanation::Reader told, const std::string& node, co
   std::optional<admin::Candidate::Reader> it, preferred;
   for (const auto each : told.getCandidates()) {
     if (text_of(each.getNode()) == node) it = each;
-    if (!preferred || each.getNext() > preferred->getNext()) preferred = each;
+    if (!preferred || each.getPickProbability() > preferred->getPickProbability()) preferred = each;
   }
   if (!it) return node + " serves no " + text_of(told.getService());
   const auto policy = text_of(told.getPolicy());
-  if (it->getNext() > 0)
-    return node + " may get it: " + fixed(it->getNext() * 100, 0) + " % of the next calls, by " + policy;
+  if (it->getPickProbability() > 0)
+    return node + " may get it: " + fixed(it->getPickProbability() * 100, 0) + " % of the next calls, by " +
+           policy;
   if (text_of(it->getState()) != "healthy") return node + " gets none: it is " + text_of(it->getState());
   const auto other = text_of(preferred->getNode());
-  if (preferred->getNext() == 0) return "nobody can take a call now";
+  if (preferred->getPickProbability() == 0) return "nobody can take a call now";
   if (const auto known = balancing::parse_policy_kind(policy);
-      known && balancing::make_policy(*known)->copy_turns())
+      known && balancing::make_policy(*known)->clone_for_explain())
     return node + " does not get it: by " + policy + " it is " + other + "'s turn";
-  if (kind.key && preferred->getNext() == 1) return node + " gets none: these parameters lead to " + other;
+  if (kind.key && preferred->getPickProbability() == 1)
+    return node + " gets none: these parameters lead to " + other;
   if (!uses_score(policy)) return node + " gets none: " + policy + " prefers " + other;
   const auto term = dearest_term(*it, *preferred);
   return node + " gets none: its score is " + fixed(it->getScore(), 3) + ", and that of " + other + " " +
@@ -235,8 +237,8 @@ std::vector<told_by> views_of(const connection& to, const explain_options& wante
     return to.admin()
         .explain(wanted.what, kind.method, kind.key.has_value(), kind.key.value_or(0), kind.interface_id,
                  kind.policy)
-        .on(one.self.node)
-        .within(ask_within);
+        .to_node(one.id.node)
+        .timeout(ask_within);
   });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (told[i])
@@ -307,7 +309,8 @@ void add_explain_command(command_line& to) {
       "  troupe explain 0f3c91d2a7b4e865-1000001        a call, as its error or troupe calls names it\n",
       [&common = to.common, wanted] { explain(common, *wanted); });
   command
-      ->add_option("SERVICE[.METHOD]|CALL", wanted->what, "as troupe services shows it, or as errors show it")
+      ->add_option("SERVICE[.METHOD]|CALL_ID", wanted->what,
+                   "as troupe services shows it, or as errors show it")
       ->required();
   command->add_option("JSON", wanted->params, "parameters of a call that is not made");
   command->add_option("--why-not", wanted->why_not, "says why this node does not get it")->type_name("NODE");

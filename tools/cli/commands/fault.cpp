@@ -32,8 +32,8 @@ void fault_links(const common_options& common, const fault_options& wanted) {
   connection to(straight_to(wanted.node, common));
   const auto told = need(
       to.admin()
-          .faultLinks(wanted.from, to_micros(wanted.delay), static_cast<std::uint8_t>(wanted.drop_percent))
-          .on(to.require(wanted.node))
+          .networkFault(wanted.from, to_micros(wanted.delay), static_cast<std::uint8_t>(wanted.drop_percent))
+          .to_node(to.require(wanted.node))
           .wait());
   std::vector<std::string> from, what;
   for (const auto each : told->getMembers()) from.emplace_back(each.cStr());
@@ -58,7 +58,7 @@ void fault(const common_options& common, const fault_options& wanted) {
                  .fault(wanted.service, static_cast<std::uint64_t>(micros),
                         static_cast<std::uint8_t>(wanted.fail_percent),
                         static_cast<std::uint8_t>(wanted.refuse_percent))
-                 .on(to.require(wanted.node))
+                 .to_node(to.require(wanted.node))
                  .wait());
   std::vector<std::string> what;
   if (micros > 0) what.push_back(format_duration(wanted.delay) + " slower");
@@ -70,7 +70,7 @@ void fault(const common_options& common, const fault_options& wanted) {
                               {"service", wanted.service},
                               {"delayMicros", micros},
                               {"failPercent", wanted.fail_percent},
-                              {"refusePercent", wanted.refuse_percent}}));
+                              {"rejectPercent", wanted.refuse_percent}}));
 }
 
 }  // namespace
@@ -80,7 +80,7 @@ void add_fault_command(command_line& to) {
   auto* command = to.add_command(
       "fault", "Makes a service, or the ways to a node, slow or failing; without options it ends that.",
       "  troupe fault cart-2 shop.Cart --delay 50ms\n"
-      "  troupe fault cart-2 shop.Cart --refuse 20    unexecuted: callers go elsewhere\n"
+      "  troupe fault cart-2 shop.Cart --reject 20    unexecuted: callers go elsewhere\n"
       "  troupe fault cart-2 shop.Cart --fail 20      executed, with an error\n"
       "  troupe fault cart-2 shop.Cart               well again\n"
       "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n"
@@ -90,7 +90,7 @@ void add_fault_command(command_line& to) {
   auto* const service = command->add_option("SERVICE", faulty->service,
                                             "as troupe services shows it; none: the ways to the node");
   add_duration(command, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
-  command->add_option("--refuse", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
+  command->add_option("--reject", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->needs(service);

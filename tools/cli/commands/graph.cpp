@@ -46,17 +46,17 @@ std::map<std::pair<std::string, edge>, edge_traffic> look_at_askers(const connec
   std::map<std::pair<std::string, edge>, edge_traffic> all;  // by node
   const auto asked = to.answering();
   const auto told = fan_out(
-      asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
+      asked, [&](const auto& one) { return to.admin().services().to_node(one.id.node).timeout(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
       if (says_missing) say_missing(asked[i].name, told[i].error());
       continue;
     }
     for (const auto service : told[i]->getServices())
-      for (const auto asker : service.getAskers())
+      for (const auto asker : service.getCallers())
         if (const auto name = text_of(service.getName()); name != admin_name)
-          all[{asked[i].name, {text_of(asker.getService()), name}}] = {asker.getEnded(), asker.getFailed(),
-                                                                       asker.getTookMicros()};
+          all[{asked[i].name, {text_of(asker.getService()), name}}] = {
+              asker.getCompleted(), asker.getFailed(), asker.getTotalDurationMicros()};
   }
   return all;
 }
@@ -174,9 +174,9 @@ void add_graph_command(command_line& to) {
   const auto how_long = std::make_shared<duration>(std::chrono::seconds(1));
   auto* command = to.add_command(
       "graph", "Shows which service calls which, how often and for how long, and the critical path.",
-      "  troupe graph\n  troupe graph --for 10s -o json\n",
+      "  troupe graph\n  troupe graph --duration 10s -o json\n",
       [&common = to.common, how_long] { show_graph(common, *how_long); });
-  add_duration(command, "--for", *how_long, "how long is counted (1s)");
+  add_duration(command, "--duration", *how_long, "how long is counted (1s)");
 }
 
 }  // namespace troupe::command

@@ -76,7 +76,7 @@ bool against_replicas(const connection& to, const idl_check::release& one_servic
   const auto& after = one_service.services.front();
   const auto name_at = [&](const membership::member& one) {
     std::string name;
-    for (const auto& offered : one.document.services) {
+    for (const auto& offered : one.registration.services) {
       if (offered.name == after.service()) return offered.name;
       if (offered.interface_id == after.schema().getProto().getId()) name = offered.name;
     }
@@ -85,10 +85,10 @@ bool against_replicas(const connection& to, const idl_check::release& one_servic
   auto asked = to.answering();
   std::erase_if(asked, [&](const auto& one) { return name_at(one).empty(); });
   const auto told =
-      fan_out(asked, [&](const auto& one) { return to.admin().describe(name_at(one)).on(one.self.node); });
+      fan_out(asked, [&](const auto& one) { return to.admin().describe(name_at(one)).to_node(one.id.node); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i])
-      throw stopped(failed, asked[i].name + " does not tell what it runs: " + told[i].error().text);
+      throw stopped(failed, asked[i].name + " does not tell what it runs: " + told[i].error().message);
     idl_check::release before;
     before.services.push_back(as_declared(name_at(asked[i]), *told[i]));
     for (const auto& one : take(changes_between(before, one_service))) {
@@ -107,7 +107,7 @@ void say_unchecked(const connection& to, const idl_check::release& after) {
   for (const auto& one : to.members()) {
     if (one.state == membership::state::dead) dead.insert(one.name);
     if (one.state != membership::state::alive) continue;
-    for (const auto& offered : one.document.services)
+    for (const auto& offered : one.registration.services)
       if (offered.name != admin_name &&
           std::none_of(after.services.begin(), after.services.end(), [&](const auto& each) {
             return each.service() == offered.name || each.schema().getProto().getId() == offered.interface_id;
@@ -151,7 +151,7 @@ void check_idl(const common_options& common, idl_options wanted) {
   const auto found =
       wanted.running ? against_cluster(common, std::move(after)) : against_files(wanted, after);
   json all = json::array();
-  table shown({{"BREAKS"}, {"FOR"}, {"WHERE"}, {"WHAT"}});
+  table shown({{"BREAKS"}, {"FOR"}, {"LOCATION"}, {"WHAT"}});
   std::size_t breaking = 0;
   for (const auto& one : found) {
     const bool passes = one.breaks == idl_check::breaks::nothing ||
@@ -160,11 +160,11 @@ void check_idl(const common_options& common, idl_options wanted) {
                         });
     breaking += passes ? 0 : 1;
     all.push_back(json::object({{"breaks", one.kind()},
-                                {"for", one.parties()},
-                                {"where", one.where},
-                                {"what", one.what},
+                                {"affects", one.parties()},
+                                {"location", one.where},
+                                {"description", one.what},
                                 {"nodes", one.nodes},
-                                {"passes", passes}}));
+                                {"passed", passes}}));
     shown.add({{one.kind(), passes ? colour::faint : colour::red},
                one.parties().empty() ? "-" : joined(one.parties()),
                one.where,
@@ -177,7 +177,7 @@ void check_idl(const common_options& common, idl_options wanted) {
   std::fflush(stdout);
   if (breaking > 0)
     throw stopped(failed, "changes that break something: " + std::to_string(breaking) +
-                              "; what is meant passes by --allow WHERE");
+                              "; what is meant passes by --allow LOCATION");
 }
 
 }  // namespace
@@ -200,12 +200,12 @@ void add_idl_command(command_line& to) {
       ->type_name("FILE|git:REV");
   command->add_flag("--running", wanted->running, "against what every replica in the cluster runs");
   command->add_option("-I,--import-path", wanted->import_folders, "where import \"/...\" looks")
-      ->type_name("FOLDER")
+      ->type_name("DIR")
       ->allow_extra_args(false);
   command
       ->add_option("--allow", wanted->allowed,
                    "what may break: source, behaviour, wire, or a place as it is shown")
-      ->type_name("KIND|WHERE")
+      ->type_name("KIND|LOCATION")
       ->delimiter(',')
       ->allow_extra_args(false);
 }

@@ -12,8 +12,8 @@ namespace {
 
 void show_state(const common_options& common, const actor_args& wanted) {
   const connection to(common);
-  const auto any = to.serving(wanted.service).front().self.node;  // each reads it from the store
-  const auto told = need(to.admin().inspect(wanted.service, wanted.key).on(any).wait());
+  const auto any = to.serving(wanted.service).front().id.node;  // each reads it from the store
+  const auto told = need(to.admin().inspect(wanted.service, wanted.key).to_node(any).wait());
   std::puts(printable_json(wire::view_of(told->getJson())).c_str());
 }
 

@@ -23,13 +23,13 @@ std::size_t count_alive(admin::Admin::MembersResults::Reader told) {
 }
 
 void join(const common_options& common, const std::string& address, const std::string& from, duration limit) {
-  if (const auto parts = split_host_port(address); !parts) throw stopped(usage_error, parts.error().text);
+  if (const auto parts = split_host_port(address); !parts) throw stopped(usage_error, parts.error().message);
   const auto wanted = take(net::resolve(address), failed);
   connection to(common);
   const auto who = to.asked(from);
   (void)need(to.admin()
                  .join([&](auto params) { params.initSeeds(1).set(0, address.c_str()); })
-                 .on(who.self.node)
+                 .to_node(who.id.node)
                  .wait());
   const auto is_wanted = [&](capnp::Text::Reader one) {
     return std::any_of(wanted.begin(), wanted.end(),
@@ -37,14 +37,14 @@ void join(const common_options& common, const std::string& address, const std::s
   };
   std::size_t alive = 0;
   const auto listed = [&] {
-    const auto told = to.admin().members().on(who.self.node).within(ask_within).wait();
+    const auto told = to.admin().members().to_node(who.id.node).timeout(ask_within).wait();
     if (!told) return false;
     alive = count_alive(*told);
     for (const auto one : told->getMembers())
       if (one.getState() == "alive" && is_wanted(one.getAddress())) return true;
     for (const auto one : told->getSeeds())
       if (is_wanted(one.getAddress()))
-        throw stopped(failed, who.name + " has not joined: " + text_of(one.getProblem()));
+        throw stopped(failed, who.name + " has not joined: " + text_of(one.getError()));
     return false;
   };
   if (!eventually(limit, listed))

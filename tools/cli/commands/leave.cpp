@@ -18,14 +18,14 @@ void leave(const common_options& common, const std::string& node, duration limit
   connection to(common);
   const auto id = to.require(node);
   auto others = to.answering();
-  std::erase_if(
-      others, [&](const auto& one) { return one.self.node == id || one.state != membership::state::alive; });
+  std::erase_if(others,
+                [&](const auto& one) { return one.id.node == id || one.state != membership::state::alive; });
   const auto began = clock::now();
-  (void)need(to.admin().drain("troupe leave").on(id).wait());
+  (void)need(to.admin().drain("troupe leave").to_node(id).wait());
   // Everybody else is asked: the last one to hear of it counts.
   const auto acknowledged = [&] {
     std::erase_if(others, [&](const auto& one) {
-      const auto told = to.admin().members().on(one.self.node).within(ask_within).wait();
+      const auto told = to.admin().members().to_node(one.id.node).timeout(ask_within).wait();
       if (!told) return false;
       for (const auto peer : told->getMembers())
         if (peer.getId() == id.value) return peer.getState() == "left";
@@ -45,8 +45,8 @@ void leave(const common_options& common, const std::string& node, duration limit
           " after " + format_duration(took),
       json::object({{"node", node},
                     {"left", true},
-                    {"known", witnesses},
-                    {"tookMicros", std::chrono::duration_cast<std::chrono::microseconds>(took).count()}}));
+                    {"acknowledgements", witnesses},
+                    {"elapsedMicros", std::chrono::duration_cast<std::chrono::microseconds>(took).count()}}));
 }
 
 }  // namespace

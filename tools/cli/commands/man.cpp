@@ -60,7 +60,7 @@ void write_man_page(std::ostream& page, const CLI::App& command) {
        << ".SH SYNOPSIS\n.B " << man_name(command, " ") << "\n[OPTIONS]";
   for (const auto* const option : shown_options(command))
     if (option->get_positional()) page << " " << roff(CLI::Formatter().make_option_usage(option));
-  page << (shown_commands(command).empty() ? "\n" : " VERB\n.SH VERBS\n");
+  page << (shown_commands(command).empty() ? "\n" : " COMMAND\n.SH COMMANDS\n");
   for (const auto* const below : shown_commands(command))
     page << ".TP\n.BR " << roff(man_name(*below)) << " (1)\n" << roff(below->get_description()) << "\n";
   write_man_options(page, command);
@@ -89,11 +89,11 @@ void add_man_command(command_line& to) {
     std::filesystem::create_directories(*folder, told_by_first_page);
     const auto count = write_man_pages(*folder, app);
     print_outcome(common, std::to_string(count) + " pages are in " + *folder,
-                  {{"folder", *folder}, {"pages", count}});
+                  {{"directory", *folder}, {"pages", count}});
   };
-  auto* command = to.add_command("man", "Writes this help as manual pages, one for each verb.",
+  auto* command = to.add_command("man", "Writes this help as manual pages, one for each command.",
                                  "  troupe man ~/.local/share/man/man1 && man troupe-call\n", write);
-  command->add_option("FOLDER", *folder, "made where it is not there")->required();
+  command->add_option("DIR", *folder, "made where it is not there")->required();
 }
 
 }  // namespace troupe::command

@@ -24,7 +24,7 @@ constexpr auto look_again_after = std::chrono::milliseconds(100);
 std::string condition(admin::Member::Reader of) {
   std::vector<std::string> all;
   std::vector<std::string> observers;
-  for (const auto observer : of.getObservers()) observers.push_back(text_of(observer));
+  for (const auto observer : of.getLossReporters()) observers.push_back(text_of(observer));
   for (const auto service : of.getStuckServices()) all.push_back(text_of(service) + " is stuck");
   if (of.getDegraded()) all.push_back("degraded (say " + joined(observers) + ")");
   if (of.getWorkerLag() > 0) all.push_back("workers lag " + std::to_string(of.getWorkerLag()) + " of 3");
@@ -51,7 +51,7 @@ void print_members(admin::Admin::MembersResults::Reader told) {
       if (text_of(service) != admin_name) services.push_back(text_of(service));
     const auto state = text_of(one.getState());
     shown.add({text_of(one.getName()),
-               {one.getAccuser().size() > 0 ? state + " (says " + text_of(one.getAccuser()) + ")" : state,
+               {one.getReporter().size() > 0 ? state + " (says " + text_of(one.getReporter()) + ")" : state,
                 colour_of_state(state)},
                duration_text(one.getSinceMicros()),
                {text_of(one.getMode()), colour_of_state(text_of(one.getMode()))},
@@ -67,12 +67,12 @@ void print_members(admin::Admin::MembersResults::Reader told) {
 void members(const common_options& common, const std::string& from) {
   connection to(common);
   const auto who = to.asked(from);
-  const auto told = need(to.admin().members().on(who.self.node).wait());
+  const auto told = need(to.admin().members().to_node(who.id.node).wait());
   to.warn_if_insecure();
   if (common.format == format::table) return print_members(*told);
   print_json(json::object({{"cluster", to.cluster()},
                            {"insecure", to.is_insecure()},
-                           {"asked", who.name},
+                           {"seenBy", who.name},
                            {"members", to_json(capnp::DynamicStruct::Reader(*told)).at("members")}}));
 }
 
@@ -100,7 +100,7 @@ void print_event(const common_options& common, const std::string& seen_by, admin
             (one.getServices() == 1 ? " service" : " services");
   if (one.getWorkerLag() > 0) more += "  workers lag " + std::to_string(one.getWorkerLag()) + " of 3";
   if (one.getDegraded()) more += "  degraded";
-  if (one.getAccuser().size() > 0) more += "  says " + text_of(one.getAccuser());
+  if (one.getReporter().size() > 0) more += "  says " + text_of(one.getReporter());
   std::printf("%s  %s  %-12s  %s\n", clock_text(one.getAgoMicros()).c_str(),
               padded({kind, colour_of_event(kind)}, 9).c_str(), text_of(one.getName()).c_str(), more.c_str());
 }
@@ -111,14 +111,14 @@ void watch(const common_options& common, const std::string& from, duration how_l
   connection to(common);
   auto who = to.asked(from);
   if (common.format == format::table) {
-    const auto told = need(to.admin().members().on(who.self.node).wait());
+    const auto told = need(to.admin().members().to_node(who.id.node).wait());
     print_members(*told);
     std::puts("");
   }
   const until_interrupted watching(how_long);
   std::uint64_t last = 0;
   for (;;) {
-    const auto told = to.admin().events(last).on(who.self.node).within(ask_within).wait();
+    const auto told = to.admin().events(last).to_node(who.id.node).timeout(ask_within).wait();
     if (told) {
       for (const auto one : told->getEvents()) print_event(common, who.name, one);
       std::fflush(stdout);
@@ -127,13 +127,13 @@ void watch(const common_options& common, const std::string& from, duration how_l
       throw stopped(failed, told.error().explain());
     } else {
       const auto all = to.answering();
-      const auto other = std::find_if(all.begin(), all.end(),
-                                      [&](const auto& one) { return one.self.node != who.self.node; });
+      const auto other =
+          std::find_if(all.begin(), all.end(), [&](const auto& one) { return one.id.node != who.id.node; });
       if (other == all.end()) throw stopped(failed, told.error().explain());
       std::fprintf(stderr, "troupe: %s does not answer; %s is asked from now on\n", who.name.c_str(),
                    other->name.c_str());
       who = *other;
-      const auto present = to.admin().events(UINT64_MAX).on(who.self.node).within(ask_within).wait();
+      const auto present = to.admin().events(UINT64_MAX).to_node(who.id.node).timeout(ask_within).wait();
       last = present ? present->getLast() : 0;
     }
     if (!watching.goes_on()) return;
@@ -154,14 +154,14 @@ void add_members_command(command_line& to) {
       "members", "Shows who is in the cluster, as one of its nodes sees it.",
       "  troupe members\n  troupe members --node cart-2\n"
       "  troupe members --watch                 and what happens, from its last 256 events on\n"
-      "  troupe members --watch --for 1m -o json | jq .name\n",
+      "  troupe members --watch --duration 1m -o json | jq .name\n",
       [&common = to.common, wanted] {
         if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
         members(common, wanted->from);
       });
   command->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
   auto* watching = command->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
-  add_duration(command, "--for", wanted->how_long, "how long to watch")->needs(watching);
+  add_duration(command, "--duration", wanted->how_long, "how long to watch")->needs(watching);
 }
 
 }  // namespace troupe::command

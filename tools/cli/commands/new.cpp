@@ -50,7 +50,7 @@ void write_project(const common_options& common, const std::string& where) {
   print_outcome(
       common,
       name + " is written, and its README.md tells what is what. Next: cd " + where + " && troupe dev",
-      {{"project", name}, {"folder", folder.string()}, {"files", written}});
+      {{"project", name}, {"directory", folder.string()}, {"files", written}});
 }
 
 }  // namespace

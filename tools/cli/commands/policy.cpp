@@ -50,7 +50,7 @@ std::vector<std::string> unusual_weights(admin::Explanation::Reader seen) {
   std::vector<std::string> found;
   if (seen.getCandidates().size() == 0) return found;
   for (const auto term : seen.getCandidates()[0].getTerms())
-    for (std::size_t i = 0; i < balancing::score_terms; ++i)
+    for (std::size_t i = 0; i < balancing::score_term_count; ++i)
       if (const auto known = static_cast<balancing::score_term>(i);
           to_string(known) == term.getName().cStr() && balancing::weight_of({}, known) != term.getWeight())
         found.push_back(std::string(to_string(known)) + "=" + json(term.getWeight()).dump());
@@ -62,8 +62,8 @@ void show_policies(const common_options& common, const connection& to, const pol
   const auto told = fan_out(asked, [&](const auto& one) {
     return to.admin()
         .explain(wanted.service, admin::ANY_METHOD, false, 0)
-        .on(one.self.node)
-        .within(ask_within);
+        .to_node(one.id.node)
+        .timeout(ask_within);
   });
   const auto declared = to.describe(wanted.service).policy();
   json shown = {{"service", wanted.service}};
@@ -103,8 +103,8 @@ void policy(const common_options& common, const policy_options& wanted) {
   const auto done = fan_out(asked, [&](const auto& one) {
     return to.admin()
         .policy([&](auto params) { write_policy(params, wanted, how); })
-        .on(one.self.node)
-        .within(order_within);
+        .to_node(one.id.node)
+        .timeout(order_within);
   });
   std::vector<std::string> obeyed;
   std::vector<std::string> problems;

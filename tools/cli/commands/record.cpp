@@ -31,12 +31,12 @@ struct recorded_streams {
   std::vector<std::string> replicas;
   std::vector<recorded_stream> streams;
   traffic::recording_writer file;
-  std::uint32_t calls_max = 0;
+  std::uint32_t max_calls = 0;
   std::set<std::size_t> ended;
   std::uint64_t calls = 0;
   std::uint64_t missed = 0;
 
-  bool goes_on() const { return calls < calls_max && ended.size() < streams.size(); }
+  bool goes_on() const { return calls < max_calls && ended.size() < streams.size(); }
 
   /// Some of what has come from each. False: that was nothing.
   bool write_some() {
@@ -58,7 +58,7 @@ struct recorded_streams {
       if (item->isCall()) file.add(item->getCall(), static_cast<std::uint16_t>(replica)), ++calls;
       return true;
     } catch (const call_failed& broke) {
-      return end(replica, broke.problem().text), false;
+      return end(replica, broke.error().message), false;
     }
   }
 
@@ -73,11 +73,12 @@ recorded_streams begin_recording(const connection& to, const record_options& wan
   const auto named = to.target_of(wanted.what);
   const auto interface = to.describe(named.service);
   if (!named.method.empty())
-    if (const auto& method = find_method(interface, named.method); method.item || method.sent)
+    if (const auto& method = find_method(interface, named.method);
+        method.result_item_type || method.param_item_type)
       throw stopped(usage_error, wanted.what + " has a stream: calls are recorded that have one answer");
   const auto asked = wanted.node.empty() ? to.serving(named.service) : to.answering(wanted.node);
   auto streams = fan_out(asked, [&](const auto& one) {
-    return to.admin().record(named.service, named.method, wanted.one_in).on(one.self.node);
+    return to.admin().record(named.service, named.method, wanted.one_in).to_node(one.id.node);
   });
   std::vector<std::string> names;
   for (const auto& each : streams) {
@@ -87,7 +88,7 @@ recorded_streams begin_recording(const connection& to, const record_options& wan
                     "the release of " + names.back() + " cannot record: choose a newer one by --node");
     if (!each)
       throw stopped(exit_code_of(each.error()),
-                    "cannot record at " + names.back() + ": " + each.error().text);
+                    "cannot record at " + names.back() + ": " + each.error().message);
   }
   return {names, std::move(streams),
           take(traffic::recording_writer::create(wanted.file, interface, wanted.one_in, names)),
@@ -107,7 +108,7 @@ void record_calls(const common_options& common, const record_options& wanted) {
   progress.show("");
   if (all.missed > 0)
     std::fprintf(stderr,
-                 "troupe: %s calls are missing: too long, or too many at once (--one-in takes fewer)\n",
+                 "troupe: %s calls are missing: too long, or too many at once (--sample takes fewer)\n",
                  std::to_string(all.missed).c_str());
   if (all.calls == 0) {
     std::remove(wanted.file.c_str());
@@ -127,17 +128,17 @@ void add_record_command(command_line& to) {
   const auto wanted = std::make_shared<record_options>();
   auto* command = to.add_command(
       "record", "Writes the calls of a service and their answers to a file, without their secrets.",
-      "  troupe record shop.Cart cart.calls --for 1m\n"
-      "  troupe record shop.Cart.get cart.calls --one-in 100 --node cart-2\n"
+      "  troupe record shop.Cart cart.calls --duration 1m\n"
+      "  troupe record shop.Cart.get cart.calls --sample 100 --node cart-2\n"
       "  troupe replay cart.calls --list                  what is in it\n"
       "\nNodes consent by their option allow_recording, and leave out what is marked $Troupe.secret.\n",
       [&common = to.common, wanted] { record_calls(common, *wanted); });
   command->add_option("SERVICE[.METHOD]", wanted->what, "as troupe services shows it")->required();
   command->add_option("FILE", wanted->file, "a new one, that only you may read")->required();
   command->add_option("--node", wanted->node, "only at this replica")->type_name("NODE");
-  command->add_option("--one-in", wanted->one_in, "a sample: of so many calls one")
+  command->add_option("--sample", wanted->one_in, "a sample: of so many calls one")
       ->check(CLI::Range(1, 1'000'000));
-  add_duration(command, "--for", wanted->lasts, "how long to go on; until Ctrl-C unless said");
+  add_duration(command, "--duration", wanted->lasts, "how long to go on; until Ctrl-C unless said");
   command->add_option("--calls", wanted->calls, "it ends with so many")
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();

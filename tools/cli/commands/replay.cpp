@@ -43,9 +43,9 @@ nlohmann::ordered_json recorded_json(capnp::DynamicStruct::Reader part) {
 void list_recorded(const traffic::recording& all) {
   for (const auto& each : all.calls) {
     const auto how = code_from_wire(each.facts().getCode());
-    auto line = nlohmann::ordered_json::object({{"atMicros", to_micros(each.arrived)},
+    auto line = nlohmann::ordered_json::object({{"offsetMicros", to_micros(each.arrived)},
                                                 {"node", all.replicas[each.facts().getReplica()]},
-                                                {"method", each.method->facts.name},
+                                                {"method", each.method->info.name},
                                                 {"params", recorded_json(each.params())},
                                                 {"code", to_string(how)}});
     if (how == code::ok) line["results"] = recorded_json(each.results());
@@ -68,10 +68,10 @@ class changed_answers {
         found = traffic::diff_responses(was.results(), is->getAs<capnp::DynamicStruct>(was.method->results),
                                         ignored);
     });
-    if (!read) found.push_back({"", to_string(before), read.error().text});
+    if (!read) found.push_back({"", to_string(before), read.error().message});
     count_ += found.empty() ? 0 : 1;
     for (const auto& each : found)
-      ++kinds_.try_emplace({was.method->facts.name, each.path}, kind{&was, each}).first->second.calls;
+      ++kinds_.try_emplace({was.method->info.name, each.path}, kind{&was, each}).first->second.calls;
   }
 
   std::uint64_t count() const { return count_; }
@@ -99,8 +99,8 @@ class changed_answers {
                      {"field", where.second},
                      {"calls", each.calls},
                      {"params", recorded_json(each.first->params())},
-                     {"was", each.how.was},
-                     {"is", each.how.is}});
+                     {"recorded", each.how.was},
+                     {"replayed", each.how.is}});
   }
 
  private:
@@ -116,8 +116,8 @@ class changed_answers {
 
 /// As the wire knows a method: it may have been renamed. Null: it is gone.
 const reflection::method_view* counterpart(const recorded_call& of, const reflection::interface_view& in) {
-  const auto* const found = in.find(of.method->facts.interface_id, of.method->facts.ordinal);
-  return found != nullptr && !found->item && !found->sent ? found : nullptr;
+  const auto* const found = in.find(of.method->info.interface_id, of.method->info.ordinal);
+  return found != nullptr && !found->result_item_type && !found->param_item_type ? found : nullptr;
 }
 
 bool has_blanks(capnp::Type type, std::vector<capnp::Type>& seen) {
@@ -132,9 +132,9 @@ bool has_blanks(capnp::Type type, std::vector<capnp::Type>& seen) {
 /// Without its secrets an idempotent call is another one: it would set a password to nothing.
 bool may_be_replayed(const reflection::method_view& method) {
   std::vector<capnp::Type> seen;
-  const auto safety = method.facts.traits.safety;
-  return safety != rpc::safety::unsafe &&
-         (safety != rpc::safety::idempotent || !has_blanks(method.params, seen));
+  const auto idempotency = method.info.traits.idempotency;
+  return idempotency != rpc::idempotency::none &&
+         (idempotency != rpc::idempotency::idempotent || !has_blanks(method.params, seen));
 }
 
 /// Before any call is made: a part of a recording is another load, so none is left out unasked.
@@ -142,7 +142,7 @@ void check_replay(const traffic::recording& all, const reflection::interface_vie
                   const replay_options& wanted) {
   std::set<std::string> gone, unsafe, others;
   for (const auto& each : all.calls) {
-    const auto& was = each.method->facts;
+    const auto& was = each.method->info;
     const auto* const is = counterpart(each, target);
     if (is == nullptr)
       gone.insert(was.name);
@@ -157,9 +157,9 @@ void check_replay(const traffic::recording& all, const reflection::interface_vie
     throw stopped(nothing_there, target.service() + " has no " + names(gone) + " here" + instead);
   if (!unsafe.empty())
     throw stopped(usage_error, wanted.file + " has calls that are not safe to repeat, of " + names(unsafe) +
-                                   ": --unsafe executes them once more" + instead);
+                                   ": --non-idempotent executes them once more" + instead);
   if (to_seconds(all.calls.back().arrived) / wanted.pace > to_seconds(365 * 24h))
-    throw stopped(usage_error, "that would take more than a year: say a higher --pace");
+    throw stopped(usage_error, "that would take more than a year: say a higher --speed");
 }
 
 traffic::recording calls_to_replay(const replay_options& wanted) {
@@ -181,7 +181,7 @@ void replay(const common_options& common, const replay_options& wanted) {
 
   changed_answers changed;
   traffic::plan plan{.calls = all.calls.size()};
-  plan.make = [&, by = to.observer().reflective()](std::uint64_t number) -> result<traffic::any_call> {
+  plan.make = [&, by = to.observer().dynamic_client()](std::uint64_t number) -> result<traffic::any_call> {
     const auto& was = all.calls[number];
     const auto& method = *counterpart(was, target);
     try {
@@ -223,19 +223,20 @@ void add_replay_command(command_line& to) {
   const auto wanted = std::make_shared<replay_options>();
   auto* command = to.add_command(
       "replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
-      "  troupe replay cart.calls --pace 10 --expect p99=5ms\n"
-      "  troupe replay cart.calls --in-flight 1 --compare --ignore servedBy    in their order\n"
+      "  troupe replay cart.calls --speed 10 --expect p99=5ms\n"
+      "  troupe replay cart.calls --concurrency 1 --compare --ignore servedBy  in their order\n"
       "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n"
       "\nThe calls are real: an idempotent one puts back what it wrote when it was recorded.\n",
       [&common = to.common, wanted] { replay(common, *wanted); });
   command->add_option("FILE", wanted->file, "of troupe record")->required();
-  auto* const pace = command->add_option("--pace", wanted->pace, "so many times as fast as they came")
+  auto* const pace = command->add_option("--speed", wanted->pace, "so many times as fast as they came")
                          ->check(number_between("0.001", "1000000"));
   command->add_option("--only", wanted->only, "calls of these methods: get,add")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("METHOD");
-  command->add_flag("--unsafe", wanted->unsafe, "also those that are neither readOnly nor idempotent");
+  command->add_flag("--non-idempotent", wanted->unsafe,
+                    "also those that are neither readOnly nor idempotent");
   auto* const compare =
       command->add_flag("--compare", wanted->compare, "the exit code is 1 where an answer differs");
   command->add_option("--ignore", wanted->ignored, "fields of answers that may differ: servedBy,items.count")

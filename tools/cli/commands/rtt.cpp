@@ -27,7 +27,7 @@ std::vector<measurement> round_trips(const connection& to) {
   std::vector<measurement> all;
   const auto asked = to.answering();
   const auto told = fan_out(
-      asked, [&](const auto& one) { return to.admin().members().on(one.self.node).within(ask_within); });
+      asked, [&](const auto& one) { return to.admin().members().to_node(one.id.node).timeout(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
       say_missing(asked[i].name, told[i].error());

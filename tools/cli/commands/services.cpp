@@ -19,7 +19,7 @@ void services(const common_options& common, own_services own) {
   connection to(common);
   std::map<std::string, std::vector<std::string>> nodes;
   for (const auto& one : to.answering())
-    for (const auto& service : one.document.services)
+    for (const auto& service : one.registration.services)
       if (own == own_services::shown || service.name != admin_name) nodes[service.name].push_back(one.name);
   json all = json::array();
   table shown({{"SERVICE"}, {"REPLICAS", align::right}, {"NODES"}});

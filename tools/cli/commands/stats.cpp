@@ -20,7 +20,7 @@ using wire::text_of;
 struct node_numbers {
   std::string node;
   response<admin::Admin::ServicesResults> services;
-  response<admin::Admin::LinksResults> links;
+  response<admin::Admin::ConnectionsResults> links;
 };
 
 void print_services(const std::vector<node_numbers>& all) {
@@ -47,7 +47,7 @@ void print_services(const std::vector<node_numbers>& all) {
                  count(service.getInFlight()), count(service.getQueued()),
                  service.getCongested() ? cell("yes", colour::yellow) : cell("no"),
                  count(service.getOverdue()), count(service.getStreams()), count(service.getRequests()),
-                 count(service.getRefused()), count(service.getBounced()), count(service.getExpired()),
+                 count(service.getRejected()), count(service.getRedirected()), count(service.getExpired()),
                  count(service.getFailed()), count(service.getRestarts()),
                  duration_text(service.getQueueMicros()), duration_text(service.getServiceMicros())});
     }
@@ -62,7 +62,7 @@ void print_rejections(const std::vector<node_numbers>& all) {
       for (const auto rejections : service.getRejections()) {
         any = true;
         shown.add({one.node, text_of(service.getName()), text_of(rejections.getReason()),
-                   std::to_string(rejections.getCount()), text_of(rejections.getLatest())});
+                   std::to_string(rejections.getCount()), text_of(rejections.getLastMessage())});
       }
   if (!any) return;
   std::puts("");
@@ -78,10 +78,11 @@ void print_links(const node_numbers& of) {
                {"QUEUED", align::right},
                {"SENT", align::right},
                {"RECEIVED", align::right}});
-  for (const auto one : of.links->getLinks())
+  for (const auto one : of.links->getConnections())
     links.add({text_of(one.getNode()), text_of(one.getDirection()), text_of(one.getAddress()),
-               text_of(one.getState()), text_of(one.getProof()), std::to_string(one.getQueuedBytes()),
-               std::to_string(one.getSentBytes()), std::to_string(one.getReceivedBytes())});
+               text_of(one.getState()), text_of(one.getAuthentication()),
+               std::to_string(one.getQueuedBytes()), std::to_string(one.getSentBytes()),
+               std::to_string(one.getReceivedBytes())});
   std::puts("");
   links.print();
   table counters({{"COUNTED"}, {"", align::right}});
@@ -96,9 +97,10 @@ void stats(const common_options& common, const std::string& node) {
   const auto asked = to.answering(node);
   std::vector<node_numbers> all;
   auto all_services = fan_out(
-      asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
-  auto all_links = fan_out(
-      asked, [&](const auto& one) { return to.admin().links().on(one.self.node).within(ask_within); });
+      asked, [&](const auto& one) { return to.admin().services().to_node(one.id.node).timeout(ask_within); });
+  auto all_links = fan_out(asked, [&](const auto& one) {
+    return to.admin().connections().to_node(one.id.node).timeout(ask_within);
+  });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto& one = asked[i];
     auto& services = all_services[i];
@@ -125,7 +127,7 @@ void stats(const common_options& common, const std::string& node) {
     nodes.push_back(
         json::object({{"node", one.node},
                       {"services", to_json(capnp::DynamicStruct::Reader(*one.services)).at("services")},
-                      {"links", to_json(capnp::DynamicStruct::Reader(*one.links)).at("links")},
+                      {"connections", to_json(capnp::DynamicStruct::Reader(*one.links)).at("connections")},
                       {"counters", std::move(counters)}}));
   }
   print_json(json::object({{"cluster", to.cluster()}, {"nodes", std::move(nodes)}}));

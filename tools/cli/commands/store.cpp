@@ -22,7 +22,7 @@ using virtual_actors::actor_record;
 
 void for_each_row(const std::string& place, const std::function<void(const storage::row&)>& visit) {
   const auto store = take(storage::open(place, storage::if_missing::fail));
-  for (storage::range next;;) {
+  for (storage::scan_range next;;) {
     const auto page =
         take(ask_actor<result<std::vector<storage::row>>>([&](auto told) { store->scan(next, told); }));
     if (page.empty()) return;
@@ -54,7 +54,7 @@ void check_store(const common_options& common, const std::string& place) {
     if (const auto sound = check_row(each); !sound) {
       ++damaged;
       std::fprintf(stderr, "troupe: %s\n",
-                   printable(each.service + " '" + each.key + "': " + sound.error().text).c_str());
+                   printable(each.service + " '" + each.key + "': " + sound.error().message).c_str());
     }
     if (is_directory(each)) return;
     auto& sum = services[each.service];
@@ -90,10 +90,10 @@ void dump_row(const storage::row& it) {
   if (const auto read = actor_record::read(it.bytes)) {
     line["savedAt"] = read->get().getSavedAt();
     for (const auto& [name, when] : read->reminders().by_name)
-      line["reminders"][name] = json::object({{"due", when.due}, {"every", when.every}});
+      line["reminders"][name] = json::object({{"due", when.due}, {"period", when.every}});
     if (read->get().hasState()) line["state"] = state_in_base64(read->get());
   } else {
-    line["error"] = read.error().text;
+    line["error"] = read.error().message;
   }
   std::puts(json_text(line, layout::one_line).c_str());
 }

@@ -35,7 +35,7 @@ bool wants(const tap_options& wanted, const connection::target& of, admin::Recen
   return (!of.service.empty() || text_of(call.getService()) != admin_name) &&
          (of.method.empty() || text_of(call.getMethod()) == of.method) &&
          (!wanted.failed || text_of(call.getCode()) != "OK") &&
-         call.getTookMicros() >= static_cast<std::uint64_t>(to_micros(wanted.slower));
+         call.getElapsedMicros() >= static_cast<std::uint64_t>(to_micros(wanted.slower));
 }
 
 void print_ended(const common_options& common, const std::string& by, admin::RecentCall::Reader call) {
@@ -49,7 +49,7 @@ void print_ended(const common_options& common, const std::string& by, admin::Rec
   std::printf("%s  %s  %s  %s %s  %s  %s\n", clock_text(call.getAgoMicros()).c_str(), padded(by, 12).c_str(),
               padded(text_of(call.getService()) + "." + text_of(call.getMethod()), 28).c_str(),
               padded({code, code == "OK" ? colour::green : colour::red}, 0).c_str(),
-              duration_text(call.getTookMicros()).c_str(),
+              duration_text(call.getElapsedMicros()).c_str(),
               (std::to_string(attempts) + (attempts == 1 ? " attempt" : " attempts")).c_str(),
               call.getName().cStr());
 }
@@ -66,8 +66,8 @@ void tap(const common_options& common, const tap_options& wanted) {
     const auto told = fan_out(asked, [&](const auto& one) {
       return to.admin()
           .calls(of.service, asked_at_once, !wanted.failed, of.method, slower)
-          .on(one.self.node)
-          .within(ask_within);
+          .to_node(one.id.node)
+          .timeout(ask_within);
     });
     stop_if_all_denied(told);
     for (std::size_t i = 0; i < asked.size(); ++i) {
@@ -98,13 +98,13 @@ void add_tap_command(command_line& to) {
   auto* command = to.add_command(
       "tap", "Prints calls as they end, up to 4,000 a second of each node that makes them.",
       "  troupe tap shop.Cart.get\n  troupe tap --failed\n"
-      "  troupe tap shop.Cart --slower 20ms             troupe explain CALL tells more of one\n",
+      "  troupe tap shop.Cart --min-duration 20ms       troupe explain CALL_ID tells more of one\n",
       [&common = to.common, wanted] { tap(common, *wanted); });
   command->add_option("SERVICE[.METHOD]", wanted->what, "only calls of it");
   command->add_option("--node", wanted->node, "only calls that this one makes")->type_name("NODE");
   command->add_flag("--failed", wanted->failed, "only those that were no success");
-  add_duration(command, "--slower", wanted->slower, "only those that took at least so long");
-  add_duration(command, "--for", wanted->how_long, "how long to go on");
+  add_duration(command, "--min-duration", wanted->slower, "only those that took at least so long");
+  add_duration(command, "--duration", wanted->how_long, "how long to go on");
 }
 
 }  // namespace troupe::command

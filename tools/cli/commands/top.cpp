@@ -80,7 +80,7 @@ snapshot look(const connection& to, const std::string& service, const std::strin
   snapshot all;
   const auto asked = to.answering(node);
   const auto told = fan_out(
-      asked, [&](const auto& one) { return to.admin().services().on(one.self.node).within(ask_within); });
+      asked, [&](const auto& one) { return to.admin().services().to_node(one.id.node).timeout(ask_within); });
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!told[i]) {
       if (missing == missing_nodes::are_said) say_missing(asked[i].name, told[i].error());
@@ -91,9 +91,9 @@ snapshot look(const connection& to, const std::string& service, const std::strin
         continue;
       for (const auto method : one.getMethods()) {
         auto& into = all[{text_of(one.getName()), text_of(method.getName()), asked[i].name}];
-        for (const auto count : method.getEnded()) into.ended.push_back(count);
-        for (const auto bucket : method.getTook())
-          into.took.emplace_back(bucket.getAtMostMicros(), bucket.getCount());
+        for (const auto count : method.getCountsByCode()) into.ended.push_back(count);
+        for (const auto bucket : method.getDurations())
+          into.took.emplace_back(bucket.getUpperBoundMicros(), bucket.getCount());
       }
     }
   }
@@ -160,7 +160,7 @@ void print_lines(const std::vector<line>& all, std::size_t most) {
   }
   shown.print();
   if (all.empty()) std::puts("nobody calls anything just now");
-  if (all.size() > most) std::printf("and %zu more (--most)\n", all.size() - most);
+  if (all.size() > most) std::printf("and %zu more (--limit)\n", all.size() - most);
   std::fflush(stdout);
 }
 
@@ -201,13 +201,13 @@ void add_top_command(command_line& to) {
   const auto wanted = std::make_shared<top_options>();
   auto* command = to.add_command(
       "top", "Shows who is called how often, and how long that takes, until it is interrupted.",
-      "  troupe top\n  troupe top shop.Cart --every 5s\n  troupe top --for 1s -o json\n",
+      "  troupe top\n  troupe top shop.Cart --interval 5s\n  troupe top --duration 1s -o json\n",
       [&common = to.common, wanted] { top(common, *wanted); });
   command->add_option("SERVICE", wanted->service, "only this one");
   command->add_option("--node", wanted->node, "only what this one serves")->type_name("NODE");
-  add_duration(command, "--every", wanted->every, "how long is counted at a time (1s)");
-  add_duration(command, "--for", wanted->how_long, "how long to go on");
-  command->add_option("--most", wanted->most, "how many lines")->check(CLI::Range(1, 1000))->type_name("N");
+  add_duration(command, "--interval", wanted->every, "how long is counted at a time (1s)");
+  add_duration(command, "--duration", wanted->how_long, "how long to go on");
+  command->add_option("--limit", wanted->most, "how many lines")->check(CLI::Range(1, 1000))->type_name("N");
 }
 
 }  // namespace troupe::command

@@ -35,7 +35,7 @@ void trace(const common_options& common, const std::string& what) {
   if (found.empty()) throw stopped(nothing_there, "no node remembers a call of trace " + id);
   if (common.format == format::json)
     return print_json(
-        json::object({{"trace", id}, {"calls", found.as_json()}, {"lines", found.lines_as_json()}}));
+        json::object({{"trace", id}, {"calls", found.as_json()}, {"logLines", found.lines_as_json()}}));
   found.print();
   std::printf(
       "\ntrace %s; calls that went well at once are remembered of one trace in 64, and of those with the "
@@ -53,7 +53,7 @@ void add_trace_command(command_line& to) {
       "  troupe trace 0f3c91d2a7b4e865-1000001          a call, as its error or troupe calls names it\n"
       "  troupe trace 4bf92f3577b34da6a3ce929d0e0e4736  a trace, as its traceparent names it\n",
       [&common = to.common, what] { trace(common, *what); });
-  command->add_option("CALL|TRACE", *what, "which")->required();
+  command->add_option("CALL_ID|TRACE_ID", *what, "which")->required();
 }
 
 }  // namespace troupe::command

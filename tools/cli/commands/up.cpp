@@ -16,7 +16,7 @@ void up(const common_options& common, const up_options& options) {
   if (!common.address.empty())
     throw stopped(usage_error, "up starts processes on this machine: leave --address out");
   auto file = local::read_cluster_file(options.path);
-  if (!file) throw stopped(not_started, file.error().text);
+  if (!file) throw stopped(not_started, file.error().message);
   print_nodes(common, start_cluster(common, *std::move(file), options.start));
 }
 

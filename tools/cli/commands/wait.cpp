@@ -23,7 +23,7 @@ struct wanted {
 std::vector<std::string> replicas_of(const connection& to, const std::string& service) {
   std::vector<std::string> names;
   for (const auto& one : to.members()) {
-    const auto& offered = one.document.services;
+    const auto& offered = one.registration.services;
     if (one.state == membership::state::alive &&
         std::any_of(offered.begin(), offered.end(), [&](const auto& each) { return each.name == service; }))
       names.push_back(one.name);

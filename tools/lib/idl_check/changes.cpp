@@ -36,15 +36,14 @@ const interface_view* counterpart(const interface_view& of, const release& own, 
 /// By its name; else by its number, under a name that `own` does not have.
 const method_view* counterpart(const method_view& of, const interface_view& own,
                                const interface_view& other) {
-  const auto* numbered = other.find(of.facts.interface_id, of.facts.ordinal);
-  if (numbered != nullptr && numbered->facts.name == of.facts.name)
-    return numbered;  // heirs may repeat names
-  if (const auto* same = other.find(of.facts.name)) return same;
-  return numbered != nullptr && own.find(numbered->facts.name) == nullptr ? numbered : nullptr;
+  const auto* numbered = other.find(of.info.interface_id, of.info.ordinal);
+  if (numbered != nullptr && numbered->info.name == of.info.name) return numbered;  // heirs may repeat names
+  if (const auto* same = other.find(of.info.name)) return same;
+  return numbered != nullptr && own.find(numbered->info.name) == nullptr ? numbered : nullptr;
 }
 
 std::string allowed_to(const method_view& call, const interface_view& in) {
-  const auto declared = in.schema().getMethodByName(call.facts.name);
+  const auto declared = in.schema().getMethodByName(call.info.name);
   for (const auto said :
        {declared.getProto().getAnnotations(), declared.getContainingInterface().getProto().getAnnotations()})
     if (const auto names = wire::text_annotation(said, wire::allow_annotation.id)) return std::string(*names);
@@ -68,13 +67,15 @@ change effect_of(std::string_view trait, const rpc::method_traits& before, const
                   ": they give up sooner than replicas expect"};
   };
   if (trait == "timeout") return patience(after.timeout > before.timeout);
-  if (trait == "idle")
-    return patience(before.idle.count() > 0 && (after.idle.count() == 0 || after.idle > before.idle));
-  if (trait != "safety") return {};
-  if (before.safety == rpc::safety::unsafe || after.safety == rpc::safety::unsafe)
-    return {breaks::behaviour, after.safety == rpc::safety::unsafe ? old_callers : new_callers, "",
+  if (trait == "streamIdleTimeout")
+    return patience(
+        before.stream_idle_timeout.count() > 0 &&
+        (after.stream_idle_timeout.count() == 0 || after.stream_idle_timeout > before.stream_idle_timeout));
+  if (trait != "idempotency") return {};
+  if (before.idempotency == rpc::idempotency::none || after.idempotency == rpc::idempotency::none)
+    return {breaks::behaviour, after.idempotency == rpc::idempotency::none ? old_callers : new_callers, "",
             ": they repeat what replicas expect once"};
-  return before.safety == rpc::safety::read_only
+  return before.idempotency == rpc::idempotency::read_only
              ? change{breaks::source, nobody, "", ": HTTP's GET is refused"}
              : change{};
 }
@@ -108,7 +109,7 @@ class service_changes {
   }
 
  private:
-  std::string name_of(const method_view& method) const { return before_.service() + "." + method.facts.name; }
+  std::string name_of(const method_view& method) const { return before_.service() + "." + method.info.name; }
   void add(breaks how, party whom, const method_view& at, std::string what) {
     found_.push_back({how, whom, name_of(at), std::move(what)});
   }
@@ -116,9 +117,9 @@ class service_changes {
   void compare_heads() {
     const auto& name = before_.service();
     if (name != after_.service())
-      found_.push_back(
-          {breaks::wire, all_callers, name,
-           "is called " + after_.service() + " now; serve it under both names for a while (hosting.as)"});
+      found_.push_back({breaks::wire, all_callers, name,
+                        "is called " + after_.service() +
+                            " now; serve it under both names for a while (service_config::name)"});
     types_.compare_names(name, before_.schema(), after_.schema());
     if (before_.policy() != after_.policy())
       found_.push_back({breaks::behaviour, all_callers, name,
@@ -127,19 +128,18 @@ class service_changes {
   }
 
   void compare_numbers(const method_view& was, const method_view& is) {
-    if (was.facts.interface_id != is.facts.interface_id)
+    if (was.info.interface_id != is.info.interface_id)
       add(breaks::wire, all_callers, was,
-          "is in an interface with another id; keep it in one that says @0x" +
-              to_hex(was.facts.interface_id));
-    else if (was.facts.ordinal != is.facts.ordinal)
-      add(breaks::wire, all_callers, was, renumbered(was.facts.ordinal, is.facts.ordinal));
-    else if (was.facts.name != is.facts.name)
-      add(breaks::source, nobody, was, "is called " + is.facts.name + " now");
+          "is in an interface with another id; keep it in one that says @0x" + to_hex(was.info.interface_id));
+    else if (was.info.ordinal != is.info.ordinal)
+      add(breaks::wire, all_callers, was, renumbered(was.info.ordinal, is.info.ordinal));
+    else if (was.info.name != is.info.name)
+      add(breaks::source, nobody, was, "is called " + is.info.name + " now");
   }
 
   void compare_declarations(const method_view& was, const method_view& is) {
     for (const auto& trait : rpc::declared_traits()) {
-      const auto &old_traits = was.facts.traits, &new_traits = is.facts.traits;
+      const auto &old_traits = was.info.traits, &new_traits = is.info.traits;
       if (trait.expression(old_traits) == trait.expression(new_traits)) continue;
       const auto effect = effect_of(trait.name, old_traits, new_traits);
       add(effect.breaks, effect.whom, was,
@@ -151,13 +151,14 @@ class service_changes {
           "its key " + was_and_is(affinity_name(was), affinity_name(is)) +
               ": equal calls go to different replicas");
     const auto resumption = [](const method_view& of) {
-      return of.resumed_by ? places_of({of.resumed_by->first, of.resumed_by->second}) : places_of({});
+      return of.resume_fields ? places_of({of.resume_fields->first, of.resume_fields->second})
+                              : places_of({});
     };
     if (resumption(was) != resumption(is))
       add(breaks::behaviour,
-          !is.resumed_by    ? old_callers
-          : !was.resumed_by ? new_callers
-                            : all_callers,
+          !is.resume_fields    ? old_callers
+          : !was.resume_fields ? new_callers
+                               : all_callers,
           was, "its stream is resumed otherwise: items may be missed, or come twice");
     if (const auto then = allowed_to(was, before_), now = allowed_to(is, after_); then != now)
       add(breaks::behaviour, all_callers, was,

@@ -68,7 +68,7 @@ result<release> read_release_at(const std::string& revision, std::vector<fs::pat
     return text ? text : text_on_disk(file);
   };
   auto read = read_release(files, std::move(from));
-  if (!read) return error{read.error().code, revision + ":" + read.error().text};
+  if (!read) return error{read.error().code, revision + ":" + read.error().message};
   return read;
 }
 

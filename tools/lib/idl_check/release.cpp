@@ -83,7 +83,7 @@ void collect_nested(capnp::ParsedSchema scope, parsing& in, release& into) {
       if (auto loaded = reflection::interface_view::load(std::string(*name), nested.asInterface()))
         into.services.push_back(std::move(*loaded));
       else
-        in.first_mistake = loaded.error().text;
+        in.first_mistake = loaded.error().message;
     }
     collect_nested(nested, in, into);
   }

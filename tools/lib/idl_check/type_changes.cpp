@@ -192,7 +192,7 @@ void type_changes::compare_waiting() {
     compare_structs(both);
     if (found_.size() > known) continue;
     if (const auto sound = check_by_capnp(both.before, both.after); !sound)
-      found_.push_back({breaks::wire, both.way.either(), both.place_of(""), sound.error().text});
+      found_.push_back({breaks::wire, both.way.either(), both.place_of(""), sound.error().message});
   }
 }
 

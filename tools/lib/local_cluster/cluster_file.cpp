@@ -69,7 +69,7 @@ class reader {
     if (const auto done = read_rules(root, read, read.options); !done) return done.error();
     if (const auto done = read_options(root, options, read.options); !done) return done.error();
     if (const auto done = read_services(root, options, read); !done) return done.error();
-    if (const auto sound = options.validate(); !sound) return wrong({}, sound.error().text);
+    if (const auto sound = options.validate(); !sound) return wrong({}, sound.error().message);
     const auto* nodes = root["node"].as_array();
     if (nodes == nullptr || nodes->empty())
       return wrong(root["node"].node() != nullptr ? root["node"].node()->source() : toml::source_region{},
@@ -161,7 +161,7 @@ class reader {
                    "rules need to know who calls: write certificates = true, too. To restrict only the "
                    "gateway's callers, put allow and roles in [options]");
     if (const auto sound = security::authorization_policy::parse(rules); !sound)
-      return wrong(where, sound.error().text);
+      return wrong(where, sound.error().message);
     return {};
   }
 
@@ -191,7 +191,7 @@ class reader {
     for (const auto& one : said) {
       if (is_of_one_node(one.name)) return wrong(one.where, said_by_up(one.name));
       if (const auto done = apply({{one.name, one.value, "", one.name, ""}}, options); !done)
-        return wrong(one.where, done.error().text);
+        return wrong(one.where, done.error().message);
       into.push_back("--" + one.name + "=" + one.value);
     }
     return {};
@@ -205,8 +205,9 @@ class reader {
     std::string service;
     for (const auto& one : said) {
       if (const auto done = set_for_service(options, one.service, one.name, one.value); !done)
-        return wrong(one.where, done.error().text);
-      if (const auto sound = options.routing.validate(); !sound) return wrong(one.where, sound.error().text);
+        return wrong(one.where, done.error().message);
+      if (const auto sound = options.routing.validate(); !sound)
+        return wrong(one.where, sound.error().message);
       if (service != one.service)
         into.services.push_back(one.service + ":");
       else
@@ -252,7 +253,7 @@ class reader {
       return wrong(run->source(), "run is a text, the program of node '" + group.name + "'");
     auto program = find_program(run->as_string()->get());
     if (!program) {
-      auto problem = wrong(run->source(), program.error().text);
+      auto problem = wrong(run->source(), program.error().message);
       problem.code = code::not_found;
       return problem;
     }

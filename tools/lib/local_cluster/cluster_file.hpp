@@ -10,8 +10,8 @@
 //   [options]                        # of every node, and tables of others: see framework/docs/options.md
 //   log_format = "json"
 //
-//   [balance]
-//   warm_up = "10s"
+//   [balancing]
+//   slow_start_window = "10s"
 //
 //   [service."shop.Cart"]            # of one service, for every node
 //   policy = "consistent_hash"

@@ -37,7 +37,7 @@ json to_json(const cluster_state& state) {
                                    {"environment", group.environment},
                                    {"workingDirectory", group.working_directory.string()},
                                    {"firstPort", group.first_port},
-                                   {"verb", group.subcommand}}));
+                                   {"subcommand", group.subcommand}}));
   json nodes = json::array();
   for (const auto& node : state.nodes)
     nodes.push_back(json::object({{"name", node.name},
@@ -115,7 +115,7 @@ result<cluster_state> from_json(const json& document) {
         {group.read<std::string>("name"), group.read<std::string>("program"),
          group.read<unsigned>("replicas"), group.read<std::vector<std::string>>("arguments"),
          group.read<std::vector<std::string>>("environment"), group.read<std::string>("workingDirectory"),
-         group.read<std::uint16_t>("firstPort"), group.read<std::string>("verb")});
+         group.read<std::uint16_t>("firstPort"), group.read<std::string>("subcommand")});
   });
   state.services = of.read<std::vector<std::string>>("services");
   of.read_list("nodes", [&](field_reader from) {
@@ -160,7 +160,8 @@ result<cluster_state> load_state(const fs::path& folder) {
   text << file.rdbuf();
   auto read = parse_state(text.str());
   if (!read)
-    return error{code::data_loss, (folder / "state.json").string() + " cannot be read (" + read.error().text +
+    return error{code::data_loss, (folder / "state.json").string() + " cannot be read (" +
+                                      read.error().message +
                                       "): end the processes by hand, and remove the folder"};
   return read;
 }

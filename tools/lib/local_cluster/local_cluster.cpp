@@ -102,8 +102,8 @@ result<node_record*> find_record(cluster_state& state, std::string_view name) {
 /// Whether the cluster file says this option of the group's nodes, itself or by an options file: that goes
 /// before what `up` would say.
 bool is_said(const node_group& group, std::string_view option) {
-  const auto is_it = [wanted = option_name(option)](std::string_view one) {
-    return option_name(one) == wanted;
+  const auto is_it = [wanted = normalize_option_name(option)](std::string_view one) {
+    return normalize_option_name(one) == wanted;
   };
   for (std::size_t i = 0; i < group.arguments.size(); ++i) {
     const std::string_view one = group.arguments[i];
@@ -120,7 +120,7 @@ bool is_said(const node_group& group, std::string_view option) {
 }
 
 bool configures_authentication(const node_group& group) {
-  return is_said(group, "gateway.tokens") || is_said(group, "gateway.client_authority");
+  return is_said(group, "gateway.tokens") || is_said(group, "gateway.client_ca");
 }
 
 node_group* find_group(cluster_state& state, std::string_view name) {

@@ -24,9 +24,9 @@ constexpr std::size_t log_lines_shown = 20;
 result<std::set<std::string>> ready_according_to(const node& observer, node_id who,
                                                  const std::vector<node_status>& nodes) {
   std::set<std::string> ready;
-  const auto told = observer.client<admin::Admin>().members().on(who).within(ask_within).wait();
+  const auto told = observer.client<admin::Admin>().members().to_node(who).timeout(ask_within).wait();
   if (!told && told.error().code == code::permission_denied)
-    return error{told.error().code, told.error().text};
+    return error{told.error().code, told.error().message};
   if (!told) return ready;
   for (const auto member : told->getMembers())
     for (const auto& node : nodes)

@@ -57,7 +57,8 @@ result<void> make_certificates(const fs::path& state, const std::string& cluster
   auto written = security::write_private_file("the authority", authority_file(state).string(), authority);
   security::wipe(authority);
   if (!written) return written;
-  return issue(state, {cluster, std::string(principal_kind::person), "troupe"}, operator_certificate(state));
+  return issue(state, {cluster, std::string(principal_kind::human_operator), "troupe"},
+               operator_certificate(state));
 }
 
 /// A node that never ran gets a copy of another one's.

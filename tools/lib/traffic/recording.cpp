@@ -53,7 +53,7 @@ result<recording_writer> recording_writer::create(const std::string& path,
   auto head = message.initRoot<admin::Recording>();
   head.setFormat(capnp::typeId<admin::Recording>());
   head.setService(of.service());
-  head.setOneIn(one_in);
+  head.setSampleOneIn(one_in);
   auto names = head.initReplicas(static_cast<capnp::uint>(replicas.size()));
   for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, replicas[i]);
   head.setInterfaceId(of.schema().getProto().getId());
@@ -117,7 +117,7 @@ result<void> read_head(kj::InputStream& from, capnp::ReaderOptions limits, recor
   capnp::InputStreamMessageReader message(from, limits);
   const auto head = message.getRoot<admin::Recording>();
   KJ_REQUIRE(head.getFormat() == capnp::typeId<admin::Recording>());
-  KJ_REQUIRE(head.getOneIn() > 0);
+  KJ_REQUIRE(head.getSampleOneIn() > 0);
   // These names are printed later.
   KJ_REQUIRE(is_name(wire::view_of(head.getService()), service_name_bytes_max));
   for (const auto name : head.getReplicas()) KJ_REQUIRE(is_name(wire::view_of(name), node_name_bytes_max));
@@ -125,7 +125,7 @@ result<void> read_head(kj::InputStream& from, capnp::ReaderOptions limits, recor
                                                head.getNodes());
   if (!view) return view.error();
   into.interface = std::move(*view);
-  into.one_in = head.getOneIn();
+  into.one_in = head.getSampleOneIn();
   for (const auto name : head.getReplicas()) into.replicas.push_back(wire::text_of(name));
   return {};
 }
@@ -142,8 +142,8 @@ recorded_call read_call(kj::InputStream& from, capnp::ReaderOptions limits, cons
   copy.setRoot(said);
   auto call = copy.getRoot<admin::RecordedCall>();
   const bool is_sound = said.getReplica() < of.replicas.size() &&
-                        std::max({said.getArrivedNanos(), said.getAllowedNanos(), said.getWorkedNanos(),
-                                  said.getAwaitedNanos()}) < nanos_max &&
+                        std::max({said.getArrivedNanos(), said.getTimeoutNanos(), said.getExecutionNanos(),
+                                  said.getSuspendedNanos()}) < nanos_max &&
                         copy_what_is_open(said, *method, call);
   KJ_REQUIRE(is_sound);
   return {method, duration(said.getArrivedNanos()), capnp::canonicalize(call.asReader())};
@@ -172,7 +172,7 @@ result<recording> read_recording(const std::string& path) {
   result<void> schema;
   if (!wire::catching_kj(path, [&] { schema = read_head(from, limits, read); }))
     return {code::invalid_argument, path + " is no recording: troupe record makes one"};
-  if (!schema) return {code::invalid_argument, path + " is damaged: " + schema.error().text};
+  if (!schema) return {code::invalid_argument, path + " is damaged: " + schema.error().message};
   const auto whole = wire::catching_kj(path, [&] {
     while (from.tryGetReadBuffer().size() > 0) read.calls.push_back(read_call(from, limits, read));
   });

@@ -52,7 +52,7 @@ choosing_client::placed choosing_client::place(std::uint32_t slot, time_point no
   it.at = *chosen;
   it.sent = now;
   ++it.tries;
-  const auto which = it.tries > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first;
+  const auto which = it.tries > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first;
   it.sent_as = host_.transmit(it.what.ref, it.at, slot, which,
                               it.what.what.after == pick_request::again::bounced ? 0 : chooser_->bounce_at());
   if (what_.attempt_timeout > duration{0}) {

@@ -41,7 +41,7 @@ class client_host {
 struct reply {
   ending how = ending::success;
   const rpc::load_report* load = nullptr;  // null when the server could not be reached, or was lost meanwhile
-  rpc::advice advice = rpc::advice::may_retry;  // of a refusal
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of a refusal
 };
 
 /// A request as a client is handed it.

@@ -115,7 +115,7 @@ std::string json(const std::vector<cell_result>& results, const comparison_optio
     one["title"] = cell.what.title;
     one["cell"] = cell.what.cell;
     for (const auto& each : cell.standings) {
-      auto& into = one["contenders"][each.policy];
+      auto& into = one["policies"][each.policy];
       if (!each.absent.empty()) {
         into["absent"] = each.absent;
         continue;
@@ -125,7 +125,7 @@ std::string json(const std::vector<cell_result>& results, const comparison_optio
     }
     for (const auto& each : cell.what.thresholds) {
       const auto came = judge(file, cell, each);
-      one["aims"].push_back({{"aim", came.text}, {"state", name_of(came.state)}});
+      one["thresholds"].push_back({{"threshold", came.text}, {"state", name_of(came.state)}});
     }
     root["cells"].push_back(std::move(one));
   }

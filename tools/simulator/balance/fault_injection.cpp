@@ -153,8 +153,8 @@ void world::draw_speed(server_index which) {
   const auto& model = what_.speed;
   place& at = places_[which];
   if (!model.draws.empty()) {
-    if (!at.lot) at.lot = draw_range(model, std::nullopt, at.speeds.unit()).lot;
-    const auto& range = draw_range(model, at.lot, at.speeds.unit());
+    if (!at.lot) at.lot = draw_range(model, std::nullopt, at.speeds.uniform()).lot;
+    const auto& range = draw_range(model, at.lot, at.speeds.uniform());
     at.draw = at.speeds.between(range.low, range.high);
   }
   if (model.every_max > duration{0})

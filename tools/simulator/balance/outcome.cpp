@@ -43,7 +43,7 @@ void add_figures(const scenario& what, const std::vector<sample>& samples, const
                  duration from, duration until, const std::string& suffix, outcome& into) {
   std::vector<float> latencies;
   double requests = 0, good = 0, local = 0, modest = 0, modest_lost = 0;
-  std::array<double, rpc::criticalities> asked{}, lost_of{};
+  std::array<double, rpc::criticality_count> asked{}, lost_of{};
   for (const auto& each : samples) {
     if (each.arrived < to_seconds(from) || each.arrived >= to_seconds(until)) continue;
     ++requests;
@@ -66,18 +66,18 @@ void add_figures(const scenario& what, const std::vector<sample>& samples, const
                                    : std::accumulate(latencies.begin(), latencies.end(), 0.) /
                                          static_cast<double>(latencies.size()) * 1e3);
   const double lost = requests - good;
-  put("ended", requests);
+  put("completed", requests);
   put("errors_percent", requests > 0 ? lost / requests * 100 : 0);
-  put("lost", lost);
-  put("modest_errors_percent", modest > 0 ? modest_lost / modest * 100 : 0);
-  for (std::uint8_t k = 0; k < rpc::criticalities; ++k)
+  put("failed", lost);
+  put("light_clients_errors_percent", modest > 0 ? modest_lost / modest * 100 : 0);
+  for (std::uint8_t k = 0; k < rpc::criticality_count; ++k)
     put(std::string(to_string(rpc::criticality_from_wire(k))) + "_errors_percent",
         asked[k] > 0 ? lost_of[k] / asked[k] * 100 : 0);
   put("goodput", good / to_seconds(until - from));
   put("local_percent", requests > 0 ? local / requests * 100 : 0);
   const auto sent = traffic_between(what, over_time, from, until);
   put("attempts_per_request", requests > 0 ? sent.all / requests : 0);
-  put("taken_per_request", requests > 0 ? (sent.all - sent.refused) / requests : 0);
+  put("admitted_per_request", requests > 0 ? (sent.all - sent.refused) / requests : 0);
   put("share_percent", sent.all > 0 ? sent.involved / sent.all * 100 : 0);
 }
 
@@ -126,10 +126,11 @@ outcome conclude(const scenario& what, const std::vector<sample>& samples, const
   const auto requests = static_cast<double>(std::max<std::uint64_t>(1, counted.requests));
   into.figures["requests"] = static_cast<double>(counted.requests);
   into.figures["attempts_per_request"] = static_cast<double>(counted.attempts) / requests;
-  into.figures["taken_per_request"] = static_cast<double>(counted.attempts - counted.refused) / requests;
+  into.figures["admitted_per_request"] = static_cast<double>(counted.attempts - counted.refused) / requests;
   into.figures["probes_per_request"] = static_cast<double>(counted.probes) / requests;
-  into.figures["asked_per_request"] = static_cast<double>(counted.probes + counted.bounced) / requests;
-  into.figures["repeats"] = static_cast<double>(counted.repeats);
+  into.figures["probes_and_redirects_per_request"] =
+      static_cast<double>(counted.probes + counted.bounced) / requests;
+  into.figures["retries"] = static_cast<double>(counted.repeats);
   into.figures["rif_max_over_mean"] =
       counted.mean_in_flight > 0 ? counted.most_in_flight / counted.mean_in_flight : 0;
   into.figures["streams_max_over_mean"] =

@@ -50,12 +50,11 @@ struct run_counters {
 struct outcome {
   /// By name, and by name@window. p50_ms p90_ms p99_ms p999_ms mean_ms errors_percent (and of each
   /// criticality: critical_errors_percent ...; of the routers without a share of their own:
-  /// modest_errors_percent) goodput lost ended
-  /// attempts_per_request taken_per_request (attempts that no server refused: what load they were)
+  /// light_clients_errors_percent) goodput failed completed
+  /// attempts_per_request admitted_per_request (attempts that no server refused: what load they were)
   /// local_percent share_percent (of the servers of the incidents), and of the whole run requests
-  /// probes_per_request asked_per_request (probes, and attempts that bounced) rif_max_over_mean
-  /// streams_max_over_mean (open at a server)
-  /// share_max_over_mean recovery_s repeats.
+  /// probes_per_request probes_and_redirects_per_request (probes, and attempts that bounced)
+  /// rif_max_over_mean streams_max_over_mean (open at a server) share_max_over_mean recovery_s retries.
   std::map<std::string, double> figures;
   series over_time;
 

@@ -24,7 +24,7 @@ namespace troupe::simulator {
 using server_index = std::uint32_t;
 
 /// A link is silent after this many missed keep-alives, as with the defaults of
-/// net::keep_alive_options.
+/// net::keepalive_options.
 inline constexpr int silent_after = 2;
 
 /// One request to be placed.

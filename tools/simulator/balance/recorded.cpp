@@ -58,7 +58,7 @@ result<scenario> scenario_of(recorded_traffic recorded, double pace) {
                                         std::to_string(requests_min) + " at least, better thousands"};
   const double faster = pace * recorded.one_in;
   if (to_seconds(requests.back().arrives) / faster > to_seconds(24h))
-    return {code::invalid_argument, "that is more than 24 h of calls: say a higher --pace"};
+    return {code::invalid_argument, "that is more than 24 h of calls: say a higher --speed"};
 
   scenario made;
   made.file = recorded.service;

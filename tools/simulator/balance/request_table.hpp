@@ -64,7 +64,7 @@ struct attempt {
   bool awaiting = false;  // there: its work is done
   bool reports = false;   // its answer brings `report`
   rpc::load_report report;
-  rpc::advice advice = rpc::advice::may_retry;  // of a refusal
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of a refusal
 };
 
 class request_table {

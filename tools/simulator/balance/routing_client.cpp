@@ -23,15 +23,16 @@ routing_client::pending& routing_client::pending_of(call_id call) {
 }
 
 std::uint32_t routing_client::begin(const order& what, time_point now) {
-  const auto safe = what_.calls == calls::unsafe ? rpc::safety::unsafe : rpc::safety::idempotent;
+  const auto safe =
+      what_.calls == calls::non_idempotent ? rpc::idempotency::none : rpc::idempotency::idempotent;
   router::call_spec spec;
   spec.service = service_;
   spec.method.ordinal = static_cast<std::uint16_t>(what.what.method);
-  spec.traits.safety = safe;
+  spec.traits.idempotency = safe;
   spec.deadline = what.deadline;
   spec.traits.criticality = what.criticality;
   spec.affinity = what.what.key;
-  spec.level = what.level;
+  spec.shedding_priority = what.level;
   const auto call = core_.begin(spec, now, out_);
   pending_of(call).what = what.ref;
   perform();
@@ -41,12 +42,12 @@ std::uint32_t routing_client::begin(const order& what, time_point now) {
 void routing_client::answered(std::uint64_t tag, server_index from, const reply& came, time_point now) {
   if (came.load == nullptr) return;  // the broken link has said it
   core_.heard_from(id_of(from), now);
-  router::answer what;
+  router::attempt_response what;
   what.load = came.load;
   what.advice = came.advice;
-  if (came.how == ending::bounced) what.fate = retry::attempt_outcome::bounced;
+  if (came.how == ending::bounced) what.outcome = retry::attempt_outcome::redirected;
   if (came.how == ending::refused)
-    what.fate = retry::attempt_outcome::refused, what.code = code::resource_exhausted;
+    what.outcome = retry::attempt_outcome::rejected, what.code = code::resource_exhausted;
   if (came.how == ending::failure) what.code = code::internal, failing_ = {tag};
   core_.answered({tag}, what, now, out_);
   perform();
@@ -110,13 +111,14 @@ void routing_client::keep_alive(server_index which, bool answered, time_point no
 
 void routing_client::perform() {
   for (const auto& wanted : out_) {
-    if (const auto* sent = std::get_if<router::transmit>(&wanted)) {
+    if (const auto* sent = std::get_if<router::send_attempt>(&wanted)) {
       pending& it = pending_of(sent->call);
       it.last = index_of(sent->to);
-      it.attempts[(sent->attempt.value & 15) - 1] = host_.transmit(
-          it.what, it.last, sent->attempt.value,
-          sent->number > 1 ? rpc::attempt_kind::further : rpc::attempt_kind::first, sent->bounce_at);
-    } else if (const auto* off = std::get_if<router::withdraw>(&wanted)) {
+      it.attempts[(sent->attempt.value & 15) - 1] =
+          host_.transmit(it.what, it.last, sent->attempt.value,
+                         sent->number > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first,
+                         sent->redirect_threshold);
+    } else if (const auto* off = std::get_if<router::cancel_attempt>(&wanted)) {
       host_.withdraw(
           pending_of(router::router_core::call_of(off->attempt)).attempts[(off->attempt.value & 15) - 1]);
     } else if (const auto* asked = std::get_if<router::probe>(&wanted)) {

@@ -159,7 +159,7 @@ struct window {
   duration from{0}, until{0};
 };
 
-enum class calls : std::uint8_t { idempotent, unsafe };
+enum class calls : std::uint8_t { idempotent, non_idempotent };
 
 struct scenario {
   std::string file;  // its name without folder and ending

@@ -38,19 +38,20 @@ void read_speed(section from, scenario& into) {
     one.number("low", range.low, 1e-3, 1e4);
     range.high = range.low;
     one.number("high", range.high, range.low, 1e4);
-    one.number("chance", range.chance, 1e-6, 1e6);
-    one.count("lot", range.lot, 0, 100);
+    one.number("weight", range.chance, 1e-6, 1e6);
+    one.count("group", range.lot, 0, 100);
     speed.draws.push_back(range);
   });
   using quantity = speed_model::quantity;
-  from.choice("of", speed.of,
+  from.choice("applies_to", speed.of,
               {named<quantity>{"speed", quantity::speed}, named<quantity>{"capacity", quantity::capacity}});
   duration every{0};
-  from.time("every", every, 1ms);
+  from.time("interval", every, 1ms);
   speed.every_min = speed.every_max = every;
-  from.time("every_min", speed.every_min, 1ms);
-  from.time("every_max", speed.every_max, speed.every_min);
-  if (speed.every_min > speed.every_max) from.complain("speed.every_max must be at least speed.every_min");
+  from.time("min_interval", speed.every_min, 1ms);
+  from.time("max_interval", speed.every_max, speed.every_min);
+  if (speed.every_min > speed.every_max)
+    from.complain("speed.max_interval must be at least speed.min_interval");
   from.done();
 }
 
@@ -72,11 +73,11 @@ void read_kinds(section& from, arrival_model& into) {
     call_kind it;
     one.number("share", it.share, 0, 1);
     one.count("method", it.method, 0, 31);
-    one.number("times", it.times, 1e-3, 1e4);
-    one.time("awaits", it.awaits);
+    one.number("work_factor", it.times, 1e-3, 1e4);
+    one.time("await_time", it.awaits);
     auto items = one.sub("items");
     items.count("count", it.items.count, 0, 1'000'000);
-    items.time("every", it.items.every, 1ms);
+    items.time("interval", it.items.every, 1ms);
     items.time("work", it.items.work, 1us);
     items.done();
     shares += it.share;
@@ -104,7 +105,7 @@ void read_arrivals(section from, scenario& into) {
   from.choice("capacity", arrivals.of,
               {named<capacity>{"nominal", capacity::nominal}, named<capacity>{"mean", capacity::mean}});
   using spacing = arrival_model::spacing;
-  from.choice("spaced", arrivals.spaced,
+  from.choice("spacing", arrivals.spaced,
               {named<spacing>{"random", spacing::random}, named<spacing>{"even", spacing::even}});
   from.done();
   for (std::size_t k = 0; k < arrivals.steps.size(); ++k)
@@ -116,8 +117,8 @@ void read_network(section from, scenario& into) {
   from.time("round_trip", into.network.round_trip, 1us);
   from.time("report_delay", into.network.report_delay);
   from.count("zones", into.network.zones, 1, 100);
-  from.time("across_zones", into.network.across_zones);
-  from.time("notice", into.network.notice);
+  from.time("cross_zone_delay", into.network.across_zones);
+  from.time("discovery_delay", into.network.notice);
   from.done();
 }
 
@@ -143,24 +144,25 @@ void read_incident(section& from, scenario& into) {
   from.time("from", it.from);
   from.time("until", it.until, it.from);
   from.number("speed", it.speed, 1e-3, 1e3);
-  from.time("takes", it.takes);
+  from.time("latency", it.takes);
   from.count("method", it.method, 0, 31);
-  from.time("every", it.every);
+  from.time("interval", it.every);
   from.time("drain", it.drain);
-  from.time("gone", it.gone);
-  from.time("cold", it.cold);
+  from.time("downtime", it.gone);
+  from.time("cold_start", it.cold);
   into.incidents.push_back(it);
 }
 
 void read_run(section from, scenario& into) {
-  from.time("lasts", into.lasts, 100ms);
+  from.time("duration", into.lasts, 100ms);
   from.time("warm_up", into.warm_up);
   from.time("deadline", into.deadline, 1ms);
   from.count("attempts", into.attempts, 1, 8);
   from.time("attempt_timeout", into.attempt_timeout);
-  from.choice("calls", into.calls,
-              {named<calls>{"idempotent", calls::idempotent}, named<calls>{"unsafe", calls::unsafe}});
-  if (into.warm_up >= into.lasts) from.complain("run.warm_up must be less than run.lasts");
+  from.choice(
+      "calls", into.calls,
+      {named<calls>{"idempotent", calls::idempotent}, named<calls>{"non_idempotent", calls::non_idempotent}});
+  if (into.warm_up >= into.lasts) from.complain("run.warm_up must be less than run.duration");
   from.done();
 }
 
@@ -181,7 +183,7 @@ void check_figures(section& from, const scenario& what) {
   const auto check = [&](const std::string& figure) {
     const auto at = figure.find('@');
     if (at != std::string::npos && what.find_window(figure.substr(at + 1)) == nullptr)
-      from.complain("there is no window '" + figure.substr(at + 1) + "' for the figure " + figure);
+      from.complain("there is no window '" + figure.substr(at + 1) + "' for the metric " + figure);
   };
   for (const auto& each : what.figures) check(each);
   for (const auto& each : what.thresholds) check(each.figure);
@@ -190,12 +192,12 @@ void check_figures(section& from, const scenario& what) {
 scenario read_cell(section& from) {
   scenario into;
   from.text("title", into.title);
-  from.texts("figures", into.figures);
+  from.texts("metrics", into.figures);
   from.texts("published", into.published);
-  from.texts("contenders", into.policies);
+  from.texts("policies", into.policies);
   from.count("routers", into.routers, 1, 10'000);
-  from.sub("ours").settings(into.ours, read_setting);
-  if (const auto sound = options_with(into.ours); !sound) from.complain(sound.error().text);
+  from.sub("settings").settings(into.ours, read_setting);
+  if (const auto sound = options_with(into.ours); !sound) from.complain(sound.error().message);
   read_run(from.sub("run"), into);
   read_servers(from.sub("servers"), into);
   read_speed(from.sub("speed"), into);
@@ -204,7 +206,8 @@ scenario read_cell(section& from) {
   read_network(from.sub("network"), into);
   from.tables("incident", [&](section& one) { read_incident(one, into); });
   read_windows(from, into);
-  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "dynamic_score")); });
+  from.tables("threshold",
+              [&](section& one) { into.thresholds.push_back(read_threshold(one, "dynamic_score")); });
   check_figures(from, into);
   from.done();
   const auto& kinds = into.arrivals.kinds;

@@ -87,7 +87,7 @@ result<void> world::enter(const entrant& who) {
       chooser = who.make(of, seed);
     } else {
       auto made = make_policy(who.name, of, seed);
-      if (!made) return error{made.error().code, made.error().text + ", or troupe for the whole router"};
+      if (!made) return error{made.error().code, made.error().message + ", or troupe for the whole router"};
       chooser = std::move(*made);
     }
     clients_.push_back(std::make_unique<choosing_client>(what_, std::move(chooser), *this));
@@ -349,7 +349,7 @@ void world::probe_answered(std::uint32_t slot) {
 
 rpc::load_report world::report(server_index which, std::uint32_t router) const {
   const place& at = places_[which];
-  if (at.sinkhole) return {.workers = what_.servers.workers, .limit = what_.servers.admission.in_flight_max};
+  if (at.sinkhole) return {.workers = what_.servers.workers, .limit = what_.servers.admission.max_in_flight};
   return what_.network.report_delay == duration{0} ? at.server.report(router, now_)
                                                    : at.server.past_report(router, now_);
 }

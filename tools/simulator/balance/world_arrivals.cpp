@@ -10,8 +10,8 @@ namespace troupe::simulator {
 namespace {
 
 double standard_normal(random_source& random) {
-  const double radius = std::sqrt(-2 * std::log1p(-random.unit()));
-  return radius * std::cos(2 * std::numbers::pi * random.unit());
+  const double radius = std::sqrt(-2 * std::log1p(-random.uniform()));
+  return radius * std::cos(2 * std::numbers::pi * random.uniform());
 }
 
 // The mean of a normal distribution with mean 1 and this deviation, cut off at 0.
@@ -71,7 +71,7 @@ double world::draw_work() {
 
 void world::draw_kind(request& what) {
   if (what_.arrivals.kinds.empty()) return;
-  double drawn = arrivals_.unit();
+  double drawn = arrivals_.uniform();
   for (const auto& each : what_.arrivals.kinds) {
     if ((drawn -= each.share) >= 0) continue;
     what.method = each.method;
@@ -85,14 +85,14 @@ void world::draw_kind(request& what) {
 rpc::criticality world::draw_criticality() {
   const auto& model = what_.arrivals;
   if (model.critical + model.sheddable <= 0) return rpc::criticality::normal;
-  const double drawn = arrivals_.unit();
+  const double drawn = arrivals_.uniform();
   if (drawn < model.critical) return rpc::criticality::critical;
   return drawn < model.critical + model.sheddable ? rpc::criticality::sheddable : rpc::criticality::normal;
 }
 
 std::uint32_t world::draw_router() {
   if (what_.arrivals.spaced == arrival_model::spacing::even) return arrived_++ % what_.routers;
-  const double which = arrivals_.unit();
+  const double which = arrivals_.uniform();
   const auto router = std::upper_bound(shares_.begin(), shares_.end(), which) - shares_.begin();
   return std::min(static_cast<std::uint32_t>(router), what_.routers - 1);
 }
@@ -102,7 +102,7 @@ std::optional<std::uint64_t> world::draw_request(request& it) {
   const auto& model = what_.arrivals;
   if (model.methods > 1) it.method = arrivals_.below(model.methods);
   const auto keys = model.keys > 0 ? model.keys : what_.servers.group > 0 ? what_.servers.count : 0;
-  if (keys > 0) it.key = arrivals_.unit() < model.hot_key ? 0 : arrivals_.below(keys);
+  if (keys > 0) it.key = arrivals_.uniform() < model.hot_key ? 0 : arrivals_.below(keys);
   it.work = draw_work();
   draw_kind(it);
   it.criticality = draw_criticality();
@@ -121,7 +121,7 @@ void world::begin_request(const recorded_request* recorded) {
   const auto key = recorded == nullptr ? draw_request(it) : recorded->key;
   it.arrived = now_;
   it.deadline = now_ + what_.deadline;
-  it.level = levels_.unit();
+  it.level = levels_.uniform();
   if (recorded != nullptr) {
     it.router = recorded->router;
     it.method = recorded->method;

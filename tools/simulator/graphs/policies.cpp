@@ -257,7 +257,7 @@ result<const graph_policy*> find_graph_policy(const std::string& name) {
     if (each.name == name) return &each;
     names.emplace_back(each.name);
   }
-  return error{code::not_found, "there is no contender '" + name + "'" + did_you_mean(name, names)};
+  return error{code::not_found, "there is no policy '" + name + "'" + did_you_mean(name, names)};
 }
 
 }  // namespace troupe::simulator

@@ -37,7 +37,7 @@ graph_scenario random_graph(std::uint64_t seed) {
     made.services.push_back({.name = std::to_string(i),
                              .replicas = 1 + random.below(5),
                              .workers = 1 + random.below(3),
-                             .work = from_seconds(2e-4 * std::pow(25., random.unit())),
+                             .work = from_seconds(2e-4 * std::pow(25., random.uniform())),
                              .longer = random.below(3) == 0 ? 10. : 1.});
   for (std::uint32_t i = 0; i + 1 < count; ++i) add_steps(made, i, random);
   made.entries.push_back({.service = 0});

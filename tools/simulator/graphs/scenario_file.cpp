@@ -36,7 +36,7 @@ void read_services(section& from, graph_scenario& into) {
     one.count("replicas", it.replicas, 1, 1000);
     one.count("workers", it.workers, 1, 1000);
     one.time("work", it.work, 1us);
-    one.number("longer", it.longer, 1, 1000);
+    one.number("tail_factor", it.longer, 1, 1000);
     one.texts("steps", asked.emplace_back());
     into.services.push_back(it);
   });
@@ -65,7 +65,7 @@ void read_services(section& from, graph_scenario& into) {
     std::string name;
     one.text("service", name);
     it.service = find_service(one, names, 0, name);
-    one.number("times", it.times, 1, 1000);
+    one.number("factor", it.times, 1, 1000);
     one.time("from", it.from);
     one.time("until", it.until, it.from);
   });
@@ -76,15 +76,15 @@ graph_scenario read_graph_cell(section& from) {
   from.text("title", into.title);
   from.number("load", into.load, .01, 100);
   from.count("clients", into.clients, 1, 1000);
-  from.time("way", into.way);
+  from.time("network_delay", into.way);
   from.time("deadline", into.deadline, 1ms);
-  from.time("lasts", into.lasts, 100ms);
+  from.time("duration", into.lasts, 100ms);
   from.time("warm_up", into.warm_up);
-  from.texts("contenders", into.policies);
+  from.texts("policies", into.policies);
   read_services(from, into);
-  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "troupe")); });
+  from.tables("threshold", [&](section& one) { into.thresholds.push_back(read_threshold(one, "troupe")); });
   from.done();
-  if (into.warm_up >= into.lasts) from.complain("warm_up must be less than lasts");
+  if (into.warm_up >= into.lasts) from.complain("warm_up must be less than duration");
   return into;
 }
 

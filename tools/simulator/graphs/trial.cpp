@@ -102,10 +102,9 @@ std::string json(const std::vector<graph_result>& all, const graph_trial_options
   for (const auto& one : all) {
     nlohmann::ordered_json cell = {{"file", one.cell.file}, {"cell", one.cell.cell}, {"seeds", how.seeds}};
     for (const auto& row : one.rows)
-      for (const auto& each : graph_figures)
-        cell["contenders"][row.policy][each.name] = row.median.*each.value;
+      for (const auto& each : graph_figures) cell["policies"][row.policy][each.name] = row.median.*each.value;
     for (const auto& each : one.verdicts)
-      cell["aims"].push_back({{"aim", each.text}, {"is", name_of(each.state)}});
+      cell["thresholds"].push_back({{"threshold", each.text}, {"state", name_of(each.state)}});
     cells.push_back(std::move(cell));
   }
   return cells.dump(2) + "\n";

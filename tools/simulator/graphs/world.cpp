@@ -113,7 +113,7 @@ void graph_world::ask(std::uint32_t entry) {
   auto* const made = free_users_.back();
   free_users_.pop_back();
   const auto flow = entry * how_.clients + random_.below(how_.clients);
-  *made = {entry, flow, random_.unit(), now_, now_ + how_.deadline, duration{0}};
+  *made = {entry, flow, random_.uniform(), now_, now_ + how_.deadline, duration{0}};
   call(made, nobody, kind.service);
 }
 

@@ -49,7 +49,7 @@ std::uint64_t document_version_in(const Member& of) {
   if constexpr (requires { of.document->version; })
     return of.document ? of.document->version : 0;
   else
-    return of.document.version;
+    return of.registration.version;
 }
 
 /// 0 without a document.
@@ -59,7 +59,7 @@ std::uint64_t document_in(const Member& of) {
   if constexpr (requires { of.document->version; })
     return content_in(*of.document);
   else
-    return content_in(of.document);
+    return content_in(of.registration);
 }
 
 }  // namespace troupe::simulator

@@ -64,7 +64,7 @@ std::uint32_t cluster::node_at(const endpoint& where) const {
 
 circumstances cluster::why(std::uint32_t observer) {
   auto& it = nodes_[observer];
-  const auto limited = it.brain->counted().limited_accusations;
+  const auto limited = it.brain->counted().suspicions_rate_limited;
   if (std::exchange(it.limited, limited) < limited) it.limited_until = now_ + 2 * replay_after_max;
   return {disturbed_until_, ever_disturbed_, forgiveness_, now_ < it.limited_until};
 }
@@ -100,7 +100,7 @@ void cluster::settle(std::uint32_t node, membership::actions& out, invariant_che
     checker_.own(node, self, now_);
   }
   for (const auto& event : out.events) {
-    trace(event.subject.self.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
+    trace(event.subject.id.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
     if (!it.leaving) checker_.observe(node, event, how, why(node), now_);
   }
   for (auto& sent : out.packets) send(node, sent);

@@ -28,7 +28,7 @@ void cluster::send(std::uint32_t from, membership::actions::send& sent) {
   std::size_t bytes = membership::packet_overhead_bytes;
   for (const auto& fact : sent.what.updates) bytes += size_bound(fact);
   counted_.largest_packet = std::max(counted_.largest_packet, bytes);
-  if (bytes > how_.mode.settings.packet_bytes_max)
+  if (bytes > how_.mode.settings.max_packet_bytes)
     checker_.break_rule(7, nodes_[from].name + " sends a packet of " + std::to_string(bytes) + " bytes",
                         now_);
   bytes += packet_envelope_bytes;
@@ -51,7 +51,7 @@ void cluster::send(std::uint32_t from, membership::actions::send& sent) {
   air_[slot] = {std::move(sent.what), from, static_cast<std::uint32_t>(bytes), 0, false};
   plan_arrival(slot, to, passage.takes);
   if (passage.twice) plan_arrival(slot, to, passage.again);
-  if (how_.conditions.replayed > 0 && random_.unit() < how_.conditions.replayed) plan_replay(slot, to);
+  if (how_.conditions.replayed > 0 && random_.uniform() < how_.conditions.replayed) plan_replay(slot, to);
 }
 
 void cluster::plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes) {
@@ -63,7 +63,7 @@ void cluster::plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes)
 void cluster::plan_replay(std::uint32_t slot, std::uint32_t to) {
   ++air_[slot].copies;
   const auto later = how_.conditions.delay_max + how_.conditions.late_by +
-                     from_seconds(to_seconds(replay_after_max) * random_.unit());
+                     from_seconds(to_seconds(replay_after_max) * random_.uniform());
   queue_.push(now_ + later, {occurrence::kind::replay, to, slot, nodes_[to].life});
 }
 

@@ -111,9 +111,9 @@ void cluster::introduce_all() {
     fact.subject = self.self;
     fact.incarnation = self.incarnation;
     fact.mode = self.mode;
-    fact.who = self.who;
+    fact.attributes = self.who;
     fact.registration_version = self.document_version();
-    fact.document = self.document;
+    fact.registration = self.document;
     all.facts.push_back(std::move(fact));
   }
   std::vector<endpoint> seeds;

@@ -244,9 +244,9 @@ const invariant_checker::life_record* invariant_checker::check_standing(std::uin
   const auto where =
       truth_[observer].name + " on " + about.name + " (" + std::string(to_string(what.kind)) + "): ";
   const auto lived = std::find_if(about.lives.rbegin(), about.lives.rend(),
-                                  [&](const auto& each) { return each.epoch == said.self.epoch; });
+                                  [&](const auto& each) { return each.epoch == said.id.epoch; });
   if (lived == about.lives.rend()) {
-    break_rule(3, where + "no life of it had epoch " + std::to_string(said.self.epoch.value), now);
+    break_rule(3, where + "no life of it had epoch " + std::to_string(said.id.epoch.value), now);
     return nullptr;
   }
   const auto standing = std::find_if(lived->standings.rbegin(), lived->standings.rend(),
@@ -316,8 +316,8 @@ void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subjec
                                     const membership::event& what, const circumstances& why, time_point now) {
   auto& about = truth_[subject];
   const auto& sees = truth_[observer];
-  if (!about.running || about.lives.back().epoch != what.subject.self.epoch) return;
-  ++counted_.wrong_deaths;
+  if (!about.running || about.lives.back().epoch != what.subject.id.epoch) return;
+  ++counted_.false_deaths;
   if (!about.anomalous) {
     ++counted_.false_positives;
     if (!sees.anomalous) ++counted_.false_positives_at_healthy;
@@ -327,24 +327,24 @@ void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subjec
   if (calm) break_rule(4, sees.name + " holds " + about.name + " dead, and there was no fault", now);
   const bool alone = sees.isolated_since != never && about.isolated_since == never &&
                      views_[observer].live > membership::probe_history::targets_min;
-  const bool own = node_of(what.subject.accuser) == observer;
+  const bool own = node_of(what.subject.reporter) == observer;
   if (alone && own && held.suspected_at > millis(sees.isolated_since) + 5000)
     break_rule(8, sees.name + ", isolated, holds " + about.name + " dead by its own word", now);
 }
 
 void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t subject,
                                         const membership::event& what) {
-  if (node_of(what.subject.accuser) != observer) return;
+  if (node_of(what.subject.reporter) != observer) return;
   ++counted_.suspicions_by_hand;
   const auto& about = truth_[subject];
-  if (about.running && !about.anomalous && truth_[observer].anomalous) ++counted_.wrong_accusations;
+  if (about.running && !about.anomalous && truth_[observer].anomalous) ++counted_.false_suspicions;
 }
 
 void invariant_checker::observe(std::uint32_t observer, const membership::event& what, arrival how,
                                 const circumstances& why, time_point now) {
   const auto kind = static_cast<std::size_t>(what.kind);
   if (kind < counted_.events.size()) ++counted_.events[kind];
-  const auto subject = node_of(what.subject.self.node);
+  const auto subject = node_of(what.subject.id.node);
   if (!subject) {
     if (how != arrival::replay || what.kind == event_kind::joined)
       break_rule(3, truth_[observer].name + " has met somebody who never was", now);

@@ -100,8 +100,8 @@ class invariant_checker {
     std::array<std::uint64_t, 16> events{};  // by event_kind
     std::uint64_t false_positives = 0;       // deaths of healthy nodes
     std::uint64_t false_positives_at_healthy = 0;
-    std::uint64_t wrong_deaths = 0;        // of any node that runs
-    std::uint64_t wrong_accusations = 0;   // suspicions of healthy nodes by anomalous ones
+    std::uint64_t false_deaths = 0;        // of any node that runs
+    std::uint64_t false_suspicions = 0;    // suspicions of healthy nodes by anomalous ones
     std::uint64_t suspicions_by_hand = 0;  // by the observer itself
   };
   const counters& counted() const { return counted_; }

@@ -17,7 +17,7 @@ const option_names& names() {
 
 std::optional<membership_mode> find_mode(const std::string& name) {
   using membership::options;
-  if (name == "ours") return membership_mode{name, options{}, after_pause::reads_first};
+  if (name == "troupe") return membership_mode{name, options{}, after_pause::reads_first};
   if (name == "memberlist") return membership_mode{name, options::memberlist(), after_pause::timers_first};
   if (name == "swim") return membership_mode{name, options::swim(), after_pause::timers_first};
   return std::nullopt;

@@ -24,7 +24,7 @@ struct membership_mode {
   simulator::after_pause after_pause = after_pause::reads_first;
 };
 
-/// "ours", "memberlist", "swim"; nothing for another name.
+/// "troupe", "memberlist", "swim"; nothing for another name.
 std::optional<membership_mode> find_mode(const std::string& name);
 
 /// Adds an option that is to differ. Errors: invalid_argument, for a name that is none, and for a value out

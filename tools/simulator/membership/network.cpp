@@ -131,22 +131,22 @@ network::passage network::carry(std::uint32_t from, std::uint32_t to) {
   }
   if (disturbed_) {
     const double share = loss(from, to);
-    if (share > 0 && random_.unit() < share) {
+    if (share > 0 && random_.uniform() < share) {
       ++counted_.lost;
       return {};
     }
   }
   const auto delay = [&] {
-    auto takes =
-        always_.delay_min + from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.unit());
-    if (always_.late > 0 && random_.unit() < always_.late) {
+    auto takes = always_.delay_min +
+                 from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.uniform());
+    if (always_.late > 0 && random_.uniform() < always_.late) {
       ++counted_.late;
-      takes += from_seconds(to_seconds(always_.late_by) * random_.unit());
+      takes += from_seconds(to_seconds(always_.late_by) * random_.uniform());
     }
     return uneven_ ? takes + out_by_[from] + in_by_[to] : takes;
   };
   passage granted{.carried = true, .twice = false, .takes = delay(), .again = duration{0}};
-  if (always_.duplicated > 0 && random_.unit() < always_.duplicated) {
+  if (always_.duplicated > 0 && random_.uniform() < always_.duplicated) {
     ++counted_.duplicated;
     granted.twice = true;
     granted.again = delay();
@@ -160,12 +160,12 @@ std::optional<duration> network::stream(std::uint32_t from, std::uint32_t to) {
     return std::nullopt;
   }
   auto takes =
-      always_.delay_min + from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.unit());
+      always_.delay_min + from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.uniform());
   if (uneven_) takes += out_by_[from] + in_by_[to];
   if (!disturbed_) return takes;
   const double share = both(loss(from, to), loss(to, from) / 4);  // lost acknowledgements are cumulative
   auto wait = retransmission;
-  for (int tries = 0; share > 0 && random_.unit() < share; ++tries) {
+  for (int tries = 0; share > 0 && random_.uniform() < share; ++tries) {
     if (tries == retransmissions_max) {
       ++counted_.streams_broken;
       return std::nullopt;

@@ -47,7 +47,7 @@ class drawing {
  private:
   /// Three decimals, which a file keeps to the bit.
   double between(double low, double high) { return std::round(random_.between(low, high) * 1000) / 1000; }
-  bool chance(double of) { return random_.unit() < of; }
+  bool chance(double of) { return random_.uniform() < of; }
   std::uint32_t within(std::uint32_t low, std::uint32_t high) { return low + random_.below(high - low + 1); }
   duration seconds(double low, double high) {
     return std::chrono::duration_cast<duration>(

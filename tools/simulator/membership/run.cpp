@@ -84,11 +84,11 @@ class performance {
                                      std::uint64_t seed) {
     cluster_options how{
         .mode = mode, .conditions = what.conditions, .skew = what.skew, .services = what.services};
-    if (mode.name == "ours") how.mode.settings = with_settings(how.mode.settings, what.settings).value();
-    how.mode.settings.members_max = std::max<std::size_t>(how.mode.settings.members_max, what.nodes + 16);
+    if (mode.name == "troupe") how.mode.settings = with_settings(how.mode.settings, what.settings).value();
+    how.mode.settings.max_members = std::max<std::size_t>(how.mode.settings.max_members, what.nodes + 16);
     how.watched_max =
         std::max<std::size_t>(what.nodes <= 2100 ? what.nodes : 64, churns(what) ? 1'000'000 : 0);
-    how.tolerant = mode.name != "ours";
+    how.tolerant = mode.name != "troupe";
     how.seed = seed;
     return how;
   }
@@ -110,7 +110,7 @@ class performance {
     std::vector<std::pair<duration, std::uint32_t>> order;
     for (std::uint32_t node = 0; node < what_.nodes; ++node) {
       all_.add();
-      order.emplace_back(from_seconds(to_seconds(what_.start_within) * random_.unit()), node);
+      order.emplace_back(from_seconds(to_seconds(what_.start_within) * random_.uniform()), node);
     }
     order.front().first = duration{0};
     std::sort(order.begin(), order.end());
@@ -176,7 +176,7 @@ class performance {
     if (befalls_packets(it.kind)) return begin_fault(now.fault);
     for (const auto node :
          it.kind == fault_kind::join ? std::vector<std::uint32_t>(std::max(it.count, 1u)) : draw(it)) {
-      const auto later = from_seconds(to_seconds(it.spread) * random_.unit());
+      const auto later = from_seconds(to_seconds(it.spread) * random_.uniform());
       if (it.kind != fault_kind::join) befallen_.insert(node);
       if (later > duration{0})
         steps_.push(at + later, {act::strike, now.fault, node, {}});
@@ -273,9 +273,9 @@ class performance {
   duration bound_of(std::size_t live) const {
     const auto bounds = membership::bounds_of(all_.how().mode.settings, live);
     const auto& timing = all_.how().mode.settings;
-    return from_seconds((to_seconds(bounds.longest) + 20 * to_seconds(timing.probe_period)) *
+    return from_seconds((to_seconds(bounds.longest) + 20 * to_seconds(timing.probe_interval)) *
                         (1 + what_.skew)) +
-           timing.verdict_wait + 10s;
+           timing.death_batch_window + 10s;
   }
 
   void check_crash(const run_event& now) {

@@ -32,7 +32,7 @@ struct cluster_outcome {
   std::uint64_t trace = 0;
 };
 
-/// `settings` of the scenario count for the mode "ours" alone.
+/// `settings` of the scenario count for the mode "troupe" alone.
 cluster_outcome run_scenario(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed);
 
 /// "gone_all_s" of samples into "gone_all_s_p50", "_p99" and "_max".

@@ -171,8 +171,8 @@ cluster_outcome run_meter::conclude(time_point calm) {
   const auto& counted = seen.counted();
   figures_["false_positives"] = static_cast<double>(counted.false_positives);
   figures_["false_positives_healthy"] = static_cast<double>(counted.false_positives_at_healthy);
-  figures_["wrong_deaths"] = static_cast<double>(counted.wrong_deaths);
-  figures_["wrong_accusations"] = static_cast<double>(counted.wrong_accusations);
+  figures_["false_deaths"] = static_cast<double>(counted.false_deaths);
+  figures_["false_suspicions"] = static_cast<double>(counted.false_suspicions);
   figures_["suspicions"] = static_cast<double>(counted.suspicions_by_hand);
   figures_["batches_max"] = seen.batches_max();
   figures_["batches_mean"] = seen.batches_mean();

@@ -86,7 +86,7 @@ struct cluster_scenario {
   std::string title;
   std::string cell;
   double x = 0;
-  std::vector<std::string> modes{"ours"};  // columns
+  std::vector<std::string> modes{"troupe"};  // columns
   std::vector<std::string> figures;
   std::vector<published_figure> published;
   std::vector<threshold> thresholds;

@@ -44,8 +44,8 @@ fault read_fault(section& from) {
   from.choice("kind", it.kind, fault_kinds);
   if (!from.has("kind")) from.complain("this [[fault]] has no kind");
   from.time("at", it.at);
-  from.time("lasts", it.lasts);
-  from.time("every", it.every);
+  from.time("duration", it.lasts);
+  from.time("interval", it.every);
   from.time("until", it.until);
   from.time("spread", it.spread);
   read_nodes(from, "nodes", it.nodes);
@@ -60,10 +60,10 @@ fault read_fault(section& from) {
       it.nodes.push_back(node);
   from.count("count", it.count, 0, static_cast<std::uint32_t>(nodes_max));
   from.number("share", it.share, 0, 1);
-  from.number("amount", it.amount, 0, 1);
-  from.time("by", it.by);
-  from.time("gone", it.gone);
-  from.choice("way", it.way, directions);
+  from.number("rate", it.amount, 0, 1);
+  from.time("delay", it.by);
+  from.time("downtime", it.gone);
+  from.choice("direction", it.way, directions);
   from.choice("disk", it.disk, disks);
   from.choice("address", it.address, addresses);
   return it;
@@ -71,19 +71,19 @@ fault read_fault(section& from) {
 
 void read_conditions(section from, network_conditions& into) {
   from.number("loss", into.loss, 0, 1);
-  from.time("delay_min", into.delay_min);
-  from.time("delay_max", into.delay_max, into.delay_min);
-  from.number("late", into.late, 0, 1);
-  from.time("late_by", into.late_by);
+  from.time("min_delay", into.delay_min);
+  from.time("max_delay", into.delay_max, into.delay_min);
+  from.number("reordered", into.late, 0, 1);
+  from.time("reorder_delay", into.late_by);
   from.number("duplicated", into.duplicated, 0, 1);
   from.number("replayed", into.replayed, 0, 1);
-  if (into.delay_max < into.delay_min) from.complain("weather.delay_max must be at least weather.delay_min");
+  if (into.delay_max < into.delay_min) from.complain("network.max_delay must be at least network.min_delay");
   from.done();
 }
 
 void read_published(section& from, std::vector<published_figure>& into) {
   published_figure it;
-  from.text("figure", it.figure);
+  from.text("metric", it.figure);
   from.number("value", it.value, 0, 1e12);
   from.text("source", it.source);
   into.push_back(std::move(it));
@@ -91,34 +91,35 @@ void read_published(section& from, std::vector<published_figure>& into) {
 
 void read_modes(section& from, std::vector<std::string>& into) {
   from.texts("modes", into);
-  if (into.empty()) from.complain("modes is empty: write modes = [\"ours\"]");
+  if (into.empty()) from.complain("modes is empty: write modes = [\"troupe\"]");
   for (const auto& each : into)
-    if (!find_mode(each)) from.complain("there is no mode '" + each + "'; there are ours, memberlist, swim");
+    if (!find_mode(each))
+      from.complain("there is no mode '" + each + "'; there are troupe, memberlist, swim");
 }
 
 cluster_scenario read_cluster_cell(section& from) {
   cluster_scenario into;
   from.text("title", into.title);
-  from.text("shown_by", into.shown_by);
+  from.text("covered_by", into.shown_by);
   from.text("remark", into.remark);
   read_modes(from, into.modes);
-  from.texts("figures", into.figures);
+  from.texts("metrics", into.figures);
   from.count("nodes", into.nodes, 1, static_cast<std::uint32_t>(nodes_max));
-  from.choice("begins", into.begins, beginnings);
-  from.time("start_within", into.start_within);
+  from.choice("start", into.begins, beginnings);
+  from.time("start_window", into.start_within);
   from.count("services", into.services, 1, 1000);
   from.number("skew", into.skew, 0, .5);
-  from.time("lasts", into.lasts);
+  from.time("duration", into.lasts);
   from.time("settle", into.settle);
   double seed = 0;
   from.number("seed", seed, 0, 9e15);
   into.seed = static_cast<std::uint64_t>(seed);
-  read_conditions(from.sub("weather"), into.conditions);
+  read_conditions(from.sub("network"), into.conditions);
   from.sub("settings").settings(into.settings, read_setting_of_ours);
-  if (const auto sound = with_settings({}, into.settings); !sound) from.complain(sound.error().text);
+  if (const auto sound = with_settings({}, into.settings); !sound) from.complain(sound.error().message);
   from.tables("fault", [&](section& one) { into.faults.push_back(read_fault(one)); });
   from.tables("published", [&](section& one) { read_published(one, into.published); });
-  from.tables("aim", [&](section& one) { into.thresholds.push_back(read_threshold(one, "ours")); });
+  from.tables("threshold", [&](section& one) { into.thresholds.push_back(read_threshold(one, "troupe")); });
   from.done();
   return into;
 }
@@ -151,18 +152,18 @@ void write_fault(writer& out, const fault& what) {
   out.table("[[fault]]");
   out.key("kind", std::string(name_in(fault_kinds, what.kind)));
   out.key("at", what.at);
-  if (what.lasts != usual.lasts) out.key("lasts", what.lasts);
-  if (what.every != usual.every) out.key("every", what.every);
+  if (what.lasts != usual.lasts) out.key("duration", what.lasts);
+  if (what.every != usual.every) out.key("interval", what.every);
   if (what.until != usual.until) out.key("until", what.until);
   if (what.spread != usual.spread) out.key("spread", what.spread);
   if (!what.nodes.empty()) out.key("nodes", what.nodes);
   if (!what.peers.empty()) out.key("peers", what.peers);
   if (what.count != usual.count) out.key("count", static_cast<double>(what.count));
   if (what.share != usual.share) out.key("share", what.share);
-  if (what.amount != usual.amount) out.key("amount", what.amount);
-  if (what.by != usual.by) out.key("by", what.by);
-  if (what.gone != usual.gone) out.key("gone", what.gone);
-  if (what.way != usual.way) out.key("way", std::string(name_in(directions, what.way)));
+  if (what.amount != usual.amount) out.key("rate", what.amount);
+  if (what.by != usual.by) out.key("delay", what.by);
+  if (what.gone != usual.gone) out.key("downtime", what.gone);
+  if (what.way != usual.way) out.key("direction", std::string(name_in(directions, what.way)));
   if (what.disk != usual.disk) out.key("disk", std::string(name_in(disks, what.disk)));
   if (what.address != usual.address) out.key("address", std::string(name_in(addresses, what.address)));
 }
@@ -184,18 +185,18 @@ std::string text_of(const cluster_scenario& what) {
   out.key("title", what.title);
   out.key("seed", static_cast<double>(what.seed));
   out.key("nodes", static_cast<double>(what.nodes));
-  out.key("begins", std::string(name_in(beginnings, what.begins)));
-  out.key("start_within", what.start_within);
+  out.key("start", std::string(name_in(beginnings, what.begins)));
+  out.key("start_window", what.start_within);
   out.key("services", static_cast<double>(what.services));
   out.key("skew", what.skew);
-  out.key("lasts", what.lasts);
+  out.key("duration", what.lasts);
   out.key("settle", what.settle);
-  out.table("[weather]");
+  out.table("[network]");
   out.key("loss", what.conditions.loss);
-  out.key("delay_min", what.conditions.delay_min);
-  out.key("delay_max", what.conditions.delay_max);
-  out.key("late", what.conditions.late);
-  out.key("late_by", what.conditions.late_by);
+  out.key("min_delay", what.conditions.delay_min);
+  out.key("max_delay", what.conditions.delay_max);
+  out.key("reordered", what.conditions.late);
+  out.key("reorder_delay", what.conditions.late_by);
   out.key("duplicated", what.conditions.duplicated);
   out.key("replayed", what.conditions.replayed);
   if (!what.settings.empty()) out.table("[settings]");

@@ -125,7 +125,7 @@ schedules_result run_schedules(std::uint64_t first, std::uint64_t count, unsigne
   std::mutex mutex;
   std::atomic<std::uint64_t> failing{~std::uint64_t{0}};
   std::string text;
-  const auto mode = *find_mode("ours");
+  const auto mode = *find_mode("troupe");
   for_each_in_parallel(count, threads, [&](std::size_t at) {
     const auto seed = first + at;
     if (seed > failing) return;

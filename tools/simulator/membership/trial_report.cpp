@@ -89,7 +89,7 @@ std::string fired_in(const std::vector<const trial_result*>& cells) {
   std::map<std::string, std::uint64_t> all;
   for (const auto* cell : cells)
     for (const auto& each : cell->modes)
-      if (each.mode == "ours")
+      if (each.mode == "troupe")
         for (const auto& [name, count] : each.fired) all[name] += count;
   std::string text;
   for (const auto& [name, count] : all)
@@ -143,7 +143,7 @@ std::string table(const std::vector<trial_result>& results) {
     const auto modes = columns(cells);
     rows all{{""}};
     all.front().insert(all.front().end(), modes.begin(), modes.end());
-    all.front().insert(all.front().end(), {"published", "ours/published"});
+    all.front().insert(all.front().end(), {"published", "troupe/published"});
     for (const auto* cell : cells)
       for (const auto& figure : cell->what.figures) {
         if (is_sum(figure) && cell != cells.back()) continue;
@@ -152,7 +152,7 @@ std::string table(const std::vector<trial_result>& results) {
         for (const auto& mode : modes) all.back().push_back(shown(figure_in(cells, *cell, mode, figure)));
         const auto published = cell->figure("published", figure);
         all.back().push_back(shown(published));
-        all.back().push_back(shown(ratio(figure_in(cells, *cell, "ours", figure), published)));
+        all.back().push_back(shown(ratio(figure_in(cells, *cell, "troupe", figure), published)));
       }
     text += aligned(all) + threshold_lines(cells) + fired_in(cells) + sources_of(cells) + "\n";
   }
@@ -173,7 +173,7 @@ std::string json(const std::vector<trial_result>& results, const trial_options& 
       if (!cell->what.shown_by.empty()) one["shown_by"] = cell->what.shown_by;
       for (const auto& each : cell->modes) {
         auto& into = one["modes"][each.mode];
-        into["figures"] = each.figures;
+        into["metrics"] = each.figures;
         into["by_seed"] = each.by_seed;
         into["fired"] = each.fired;
         if (each.broken)
@@ -184,7 +184,7 @@ std::string json(const std::vector<trial_result>& results, const trial_options& 
         one["published"][each.figure] = {{"value", each.value}, {"source", each.source}};
       for (const auto& each : cell->what.thresholds) {
         const auto came = judge(file, *cell, each);
-        one["aims"].push_back({{"aim", came.text}, {"state", name_of(came.state)}});
+        one["thresholds"].push_back({{"threshold", came.text}, {"state", name_of(came.state)}});
       }
       root["cells"].push_back(std::move(one));
     }

@@ -1,4 +1,5 @@
-// The limits and switches of one service's admission pipeline. `troupe::hosting` documents each of them.
+// The limits and switches of one service's admission pipeline. `troupe::service_config` documents each of
+// them.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 namespace troupe::admission {
 
 struct options {
-  std::uint32_t in_flight_max = 20'000;
+  std::uint32_t max_in_flight = 20'000;
   std::uint32_t max_queue_size = 10'000;
   duration max_queue_delay{0};  // 0: no limit
   bool deadline_check = true;

@@ -1,6 +1,6 @@
 // What a policy is shown: the replicas that one pick may choose among, and what is expected of each.
 //
-// Who is unreachable, barred, draining or was tried before is left out already, as long as anybody else is
+// Who is unreachable, ejected, draining or was tried before is left out already, as long as anybody else is
 // there. A policy reads, and returns its preference; nothing that it calls changes anything.
 #pragma once
 
@@ -17,9 +17,9 @@ namespace troupe::balancing {
 class score_cache;
 
 /// What a policy answers.
-struct preference {
+struct pick_result {
   replica_index replica = 0;  // one of the candidates
-  float runner_up = 0;        // the lowest S of the others, where it looked at it; else 0
+  float runner_up_score = 0;  // the lowest S of the others, where it looked at it; else 0
 };
 
 /// Ascending indices, at least one. The quantities are those of replica_estimates.hpp.
@@ -33,7 +33,7 @@ class candidates : public replica_estimates {
 
   /// Some of these. REQUIRES: at least one; `some` outlives what is returned, and is ascending where
   /// `contains` or `owner` is asked.
-  candidates only(std::span<const replica_index> some) const { return {*this, *kept_, some, *scratch_}; }
+  candidates subset(std::span<const replica_index> some) const { return {*this, *kept_, some, *scratch_}; }
 
   std::uint32_t size() const { return static_cast<std::uint32_t>(list_.size()); }
   bool empty() const { return list_.empty(); }
@@ -48,24 +48,24 @@ class candidates : public replica_estimates {
   /// S, as old as score_cache.hpp lets it be; -1: it wants a trial, which comes before all scores.
   float score(replica_index i) const;
   /// The same; min_score_index::out for who is not on the list of all that may be picked.
-  float kept_score(replica_index i) const;
+  float cached_score(replica_index i) const;
   /// The lowest S; -1: one wants a trial. O(size / 64) where all that may be picked are candidates.
   float lowest_score() const;
-  /// One with a score within options::tie of the lowest, uniformly, and the best of the others. As
-  /// `lowest_score`.
-  preference draw_lowest(random_source& random) const;
+  /// One with a score within options::score_tolerance of the lowest, uniformly, and the best of the others.
+  /// As `lowest_score`.
+  pick_result pick_lowest(random_source& random) const;
 
   // --- Keys ---
 
   /// Who of them has the key, or had it if those before were not too full: R_i + 1 is at most `bound`.
   /// Nothing when all are too full. O(1).
   std::optional<replica_index> owner(std::uint64_t key, double bound) const;
-  /// The bound where a key is a wish: affinity_load_max times the mean.
-  double preferred_load() const;
+  /// The bound where a key is a wish: hash_balance_factor times the mean.
+  double soft_load_bound() const;
   /// The bound where the key decides: also what chance alone brings a replica to (four standard deviations of
   /// as many independent requests). Who moves leaves behind what the owner knows of it, and two requests at
   /// once are no reason for that.
-  double fullest() const;
+  double hard_load_bound() const;
 
  private:
   std::span<const replica_index> list_;

@@ -11,10 +11,10 @@
 
 namespace troupe::balancing {
 
-/// The w_i of S = sum of w_i * s_i. Each s_i is described in score.hpp. `barred` outweighs the sum of the
-/// others, so that a barred replica is only taken when all are; keep it so.
+/// The w_i of S = sum of w_i * s_i. Each s_i is described in score.hpp. `ejected` outweighs the sum of the
+/// others, so that an ejected replica is only taken when all are; keep it so.
 struct weights {
-  double barred = 16;
+  double ejected = 16;
   double cost = 1;
   double load = .1875;
   double zone = .125;
@@ -28,31 +28,33 @@ struct weights {
 
 /// When a replica is taken out, and for how long. Envoy's outlier detection is the model, except that nobody
 /// is ejected when most would be.
-struct ejection_options {
-  std::uint32_t failures_max = 5;  // higher: slower to notice, fewer false alarms
-  duration first = 1s;
-  duration longest = 30s;
+struct outlier_detection_options {
+  std::uint32_t consecutive_failures = 5;  // higher: slower to notice, fewer false alarms
+  duration base_ejection_time = 1s;
+  duration max_ejection_time = 30s;
 
   // Internal: the members below are not options. They exist for tests and the simulator.
 
-  // A replica is ejected for its success rate if it has at least `requests_min` outcomes, and the rate is
-  // both below `success_min` and `sigmas` standard deviations below that of its peers.
-  std::uint32_t requests_min = 20;
-  double success_min = .8;
-  double sigmas = 1.9;
-  // A replica is ejected if `failures_max` responses in a row are this many times slower than expected.
+  // A replica is ejected for its success rate if it has at least `success_rate_request_volume` outcomes, and
+  // the rate is both below `min_success_rate` and `success_rate_stdev_factor` standard deviations below that
+  // of its peers.
+  std::uint32_t success_rate_request_volume = 20;
+  double min_success_rate = .8;
+  double success_rate_stdev_factor = 1.9;
+  // A replica is ejected if `consecutive_failures` responses in a row are this many times slower than
+  // expected.
   double slow_factor = 10;
   // The random share of the ejection time, so that routers do not all return to a replica at once.
   double jitter = .2;
 
-  static option_list<ejection_options> list();
+  static option_list<outlier_detection_options> list();
 };
 
 struct options {
   weights weight;
-  ejection_options ejection;
-  duration warm_up = 3s;
-  double affinity_load_max = 1.25;
+  outlier_detection_options outlier_detection;
+  duration slow_start_window = 3s;
+  double hash_balance_factor = 1.25;
 
   // Internal: the members below are not options. They exist for tests and the simulator.
 
@@ -66,9 +68,9 @@ struct options {
   // Load probes per call; 0 disables them. A request that a replica sends back counts as one.
   double probes_per_call = .5;
   // A replica that is busier than expected sends a request back if that saves this much plus the round trip.
-  duration bounce_cost = 500us;
+  duration redirect_cost = 500us;
   // Scores this close to the lowest count as equal.
-  double tie = .02;
+  double score_tolerance = .02;
 
   static option_list<options> list();
   /// Errors: invalid_argument naming the option, its value and its bounds.

@@ -1,6 +1,6 @@
 // How one replica is chosen among several: one small class per policy, all over the same statistics.
 //
-// What may be picked at all (reachable, not barred, not tried before) is settled by `replica_set::pick` for
+// What may be picked at all (reachable, not ejected, not tried before) is settled by `replica_set::pick` for
 // every policy alike; a policy only prefers. To write your own, derive from `policy`, read what you need from
 // the candidates, and return one of them. To add one to those that are chosen by name: a pair of files named
 // after it, and a line in policies.def.
@@ -27,9 +27,9 @@ class policy {
   virtual std::string_view name() const = 0;
 
   /// One of `among`, which is never empty. Must not allocate once the number of replicas is steady.
-  virtual preference pick(const candidates& among, const request& what, random_source& random) = 0;
+  virtual pick_result pick(const candidates& among, const pick_args& what, random_source& random) = 0;
   /// Of one that goes by turns: a copy, with which `explain` tells whose is next, and takes nobody's.
-  virtual std::unique_ptr<policy> copy_turns() const { return nullptr; }
+  virtual std::unique_ptr<policy> clone_for_explain() const { return nullptr; }
 };
 
 /// A built-in one. It serves one set of replicas.

@@ -16,7 +16,7 @@ using replica_index = std::uint32_t;
 enum class distance : std::uint8_t { this_node, same_zone, same_region, remote };
 
 /// What changes slowly about a replica.
-struct replica_facts {
+struct replica_info {
   node_id node;
   std::string name;
   std::string address;
@@ -26,14 +26,14 @@ struct replica_facts {
 
 /// Reasons not to pick a replica, as bits. The first two exclude it, the others are last resorts.
 enum class health_flag : std::uint8_t {
-  unreachable = 1,  // no link, or none that takes more
-  absent = 2,       // the index is free
-  draining = 4,     // picked when nothing else is left
-  silent = 8,       // its link's keep-alive went unanswered
-  suspected = 16,   // membership doubts it: a term of the score
-  degraded = 32,    // its network or its workers are in trouble: half of that term
-  outside = 64,     // beyond this router's aperture: a reason for having no link, nothing else
-  mute = 128,       // answers no probes, so that it is sent none; nothing else
+  unreachable = 1,        // no link, or none that takes more
+  absent = 2,             // the index is free
+  draining = 4,           // picked when nothing else is left
+  unresponsive = 8,       // its link's keep-alive went unanswered
+  suspected = 16,         // membership doubts it: a term of the score
+  degraded = 32,          // its network or its workers are in trouble: half of that term
+  outside_aperture = 64,  // beyond this router's aperture: a reason for having no link, nothing else
+  no_load_probes = 128,   // answers no probes, so that it is sent none; nothing else
 };
 
 }  // namespace troupe::balancing

@@ -25,21 +25,21 @@ class replica_estimates {
 
   const options& settings() const { return *settings_; }
   /// All replicas, whether they may be picked or not.
-  const replica_table& everyone() const { return *everyone_; }
-  const pick_baseline& now() const;
+  const replica_table& all_replicas() const { return *everyone_; }
+  const pick_baseline& baseline() const;
 
   /// Its node, name, address, distance and weight.
-  const replica_facts& facts(replica_index i) const;
+  const replica_info& info(replica_index i) const;
 
   // --- Quantities ---
 
-  std::uint32_t own_in_flight(replica_index i) const;
+  std::uint32_t local_in_flight(replica_index i) const;
   /// R_i: requests there, ours (counted also for the other routers that choose as we do) and others'.
   double load(replica_index i) const;
   /// K_i: how many requests it can serve at once. Lower during slow start and after an overload rejection.
   double capacity(replica_index i) const;
   /// (R_i + 1) / K_i: requests there, with one more, per request it can serve at once.
-  double fullness(replica_index i) const;
+  double utilization(replica_index i) const;
   /// L_i in seconds: what a request takes there, failures left out.
   double latency(replica_index i) const;
   /// C_i in seconds: what a request costs there, failures included. Unseen: at least the 75th percentile of
@@ -48,26 +48,26 @@ class replica_estimates {
   /// What they are compared by.
   cost_scale costs() const;
   /// rho_i: its service time divided by the median of all replicas; 1 if unknown.
-  double slowness(replica_index i) const;
+  double relative_service_time(replica_index i) const;
   /// p_i: its share of successes.
-  double success(replica_index i) const;
+  double success_rate(replica_index i) const;
   /// Requests per worker with one more, >= 1.
   double depth(replica_index i) const;
 
   // --- Standing ---
 
   /// True if it has not responded since it was added.
-  bool is_unseen(replica_index i) const;
+  bool is_unmeasured(replica_index i) const;
   /// True if it has never responded and is executing one of our calls. A call that the replica has reported
   /// as suspended does not count.
-  bool is_unproven(replica_index i) const;
+  bool is_awaiting_first_response(replica_index i) const;
   /// Nothing, or nothing good, is known of it yet.
-  bool is_doubtful(replica_index i) const;
+  bool is_deprioritized(replica_index i) const;
   /// True if its first call, or the call that ends an ejection, may be sent now. If the first call fails or
   /// is rejected, there is no second trial, and the replica is scored like the others.
-  bool wants_trial(replica_index i) const;
+  bool needs_trial(replica_index i) const;
   /// True if it is silent or ejected, or if its trial call is in flight.
-  bool is_barred(replica_index i) const;
+  bool is_ejected(replica_index i) const;
 
   // --- Score ---
 

@@ -21,7 +21,7 @@ namespace troupe::balancing {
 
 enum class score_term : std::size_t {
   /// 1 while the replica is ejected, is being tried again by one call, or its link does not answer; else 0.
-  barred,
+  ejected,
   /// x / (1 + x), x = (C_i - way + floor) / (median C - way + floor), all s. way: what every replica's path
   /// has, the lower quartile. floor: options::cost_floor, see cost_scale.
   ///
@@ -53,9 +53,9 @@ enum class score_term : std::size_t {
   /// lost, or its own workers lag); else 0.
   suspected,
 };
-inline constexpr std::size_t score_terms = 6;
+inline constexpr std::size_t score_term_count = 6;
 
-using term_values = std::array<double, score_terms>;
+using term_values = std::array<double, score_term_count>;
 
 std::string_view to_string(score_term term);
 
@@ -64,21 +64,21 @@ struct cost_scale {
   /// `floor_max`: options::cost_floor. Where calls are short, less of it: three times .3 ms is much.
   cost_scale(double median_cost, double way_of_all, double floor_max)
       : median(median_cost),
-        way(way_of_all),
+        base_latency(way_of_all),
         floor(std::clamp(median_cost - way_of_all, floor_max / 4, floor_max)) {}
 
   double median;
-  double way;
+  double base_latency;
   double floor;
 
-  double beyond(double cost) const { return std::max(cost - way, 0.) + floor; }
+  double adjusted(double cost) const { return std::max(cost - base_latency, 0.) + floor; }
   /// 1 for the median.
-  double relative(double cost) const { return beyond(cost) / beyond(median); }
+  double relative(double cost) const { return adjusted(cost) / adjusted(median); }
 };
 
 /// What the terms are made of.
 struct score_inputs {
-  bool barred = false;
+  bool ejected = false;
   double cost = 0;  // C_i, s
   cost_scale costs;
   double load = 0;      // R_i
@@ -93,7 +93,7 @@ struct score_inputs {
 term_values terms_of(const score_inputs& of);
 
 /// S, in the order of the enumeration.
-double sum_of(const weights& w, const term_values& s);
+double weighted_sum(const weights& w, const term_values& s);
 
 /// The weight of a term.
 double weight_of(const weights& all, score_term term);

@@ -6,11 +6,11 @@
 // where it stood is not known here.
 //
 //   constexpr std::array all = {
-//       option_of<&options::probe_period>("probe_period", between(50ms, 1min), "One peer is probed per
-//       period."), option_of<&options::members_max>("members_max", between(2, 100'000), "The member
+//       option_of<&options::probe_interval>("probe_interval", between(50ms, 1min), "One peer is probed per
+//       period."), option_of<&options::max_members>("max_members", between(2, 100'000), "The member
 //       limit."),
 //   };
-//   static_assert(covers<options>(all));
+//   static_assert(covers_all_members<options>(all));
 //   option_list<options> options::list() { return {"membership", all}; }
 //   result<void> options::validate() const { return list().check(*this); }
 #pragma once
@@ -54,9 +54,9 @@ struct option_choice {
 struct option_bounds {
   double low = -std::numeric_limits<double>::infinity();
   double high = std::numeric_limits<double>::infinity();
-  bool above_low = false;   // `low` itself is not allowed
-  bool below_high = false;  // `high` itself is not allowed
-  std::string_view unit;    // "bytes" are read with KiB, MiB and GiB, too
+  bool low_exclusive = false;   // `low` itself is not allowed
+  bool high_exclusive = false;  // `high` itself is not allowed
+  std::string_view unit;        // "bytes" are read with KiB, MiB and GiB, too
   std::span<const option_choice> choices;
 
   constexpr option_bounds up_to(double most) const {
@@ -66,10 +66,10 @@ struct option_bounds {
   }
   constexpr option_bounds below(double bound) const {
     option_bounds with = up_to(bound);
-    with.below_high = true;
+    with.high_exclusive = true;
     return with;
   }
-  constexpr option_bounds in(std::string_view of) const {
+  constexpr option_bounds with_unit(std::string_view of) const {
     option_bounds with = *this;
     with.unit = of;
     return with;
@@ -81,17 +81,18 @@ constexpr double to_bound(duration value) { return static_cast<double>(value.cou
 
 constexpr option_bounds at_least(double low) { return {.low = low}; }
 constexpr option_bounds at_least(duration low) { return {.low = to_bound(low)}; }
-constexpr option_bounds above(double low) { return {.low = low, .above_low = true}; }
-constexpr option_bounds above(duration low) { return {.low = to_bound(low), .above_low = true}; }
+constexpr option_bounds above(double low) { return {.low = low, .low_exclusive = true}; }
+constexpr option_bounds above(duration low) { return {.low = to_bound(low), .low_exclusive = true}; }
 constexpr option_bounds between(double low, double high) { return {.low = low, .high = high}; }
 constexpr option_bounds between(duration low, duration high) {
   return {.low = to_bound(low), .high = to_bound(high)};
 }
 constexpr option_bounds one_of(std::span<const option_choice> choices) { return {.choices = choices}; }
-constexpr option_bounds anything_goes() { return {}; }
+constexpr option_bounds any_value() { return {}; }
 
-/// How a value is written. `flag`: true, false. `count`: 12. `number`: .5. `time`: 300ms. `texts`: a,b.
-enum class option_kind : std::uint8_t { flag, count, number, time, text, texts, choice };
+/// How a value is written. `flag`: true, false. `integer`: 12. `number`: .5. `time`: 300ms. `string_list`:
+/// a,b.
+enum class option_kind : std::uint8_t { flag, integer, number, time, string, string_list, choice };
 
 /// Flags, counts, numbers, nanoseconds and choices are doubles; nothing: an optional member is empty.
 using option_value = std::variant<std::monostate, double, std::string, std::vector<std::string>>;
@@ -99,10 +100,10 @@ using option_value = std::variant<std::monostate, double, std::string, std::vect
 /// One option, whatever struct it is in. An `object` is that struct's, or for an option by itself the value.
 struct option {
   std::string_view name;  // as the member's
-  option_bounds within;
-  std::string_view sentence;
-  option_kind kind = option_kind::text;
-  const void* home = nullptr;  // names the struct
+  option_bounds bounds;
+  std::string_view description;
+  option_kind kind = option_kind::string;
+  const void* owner_tag = nullptr;  // names the struct
   option_value (*read)(const void* object) = nullptr;
   void (*write)(void* object, const option_value& value) = nullptr;
 
@@ -115,16 +116,16 @@ struct option {
   result<void> check(const void* object, std::string_view called) const;
 
   /// The value as a text that `set` takes, apart from digits beyond the third of a time.
-  std::string text(const void* object) const;
+  std::string format_value(const void* object) const;
   /// What may be written: "50 ms to 1 min", "above 0 and at most 1", "true or false".
-  std::string bounds() const;
+  std::string describe_bounds() const;
 };
 
 /// "option NAME is VALUE: it must be MUST", for rules that span several options, too.
 error option_error(std::string_view name, std::string_view value, std::string_view must);
 
 /// A name as the lists have it: with '_' where people wrote '-'.
-std::string option_name(std::string_view written);
+std::string normalize_option_name(std::string_view written);
 
 /// A name with a value, as people wrote it.
 struct option_setting {
@@ -151,16 +152,16 @@ constexpr option_kind kind_of() {
   else if constexpr (std::is_enum_v<Field>)
     return option_kind::choice;
   else if constexpr (std::is_integral_v<Field>)
-    return option_kind::count;
+    return option_kind::integer;
   else if constexpr (std::is_floating_point_v<Field>)
     return option_kind::number;
   else if constexpr (std::is_same_v<Field, duration>)
     return option_kind::time;
   else if constexpr (std::is_same_v<Field, std::string>)
-    return option_kind::text;
+    return option_kind::string;
   else {
     static_assert(std::is_same_v<Field, std::vector<std::string>>, "no option can be of this type");
-    return option_kind::texts;
+    return option_kind::string_list;
   }
 }
 
@@ -208,7 +209,7 @@ template <class Field>
 constexpr option_bounds fitting(option_bounds within) {
   if constexpr (optional_field<Field>::value) {
     return fitting<typename Field::value_type>(within);
-  } else if constexpr (kind_of<Field>() == option_kind::count) {
+  } else if constexpr (kind_of<Field>() == option_kind::integer) {
     constexpr double exact = 9007199254740992;  // 2^53
     const auto least = static_cast<double>(std::numeric_limits<Field>::min());
     const auto most = static_cast<double>(std::numeric_limits<Field>::max());
@@ -230,10 +231,10 @@ constexpr option option_of(std::string_view name, const option_bounds& within, s
       std::remove_reference_t<decltype(detail::member_at<Member, Deeper...>(std::declval<home&>()))>;
   option made;
   made.name = name;
-  made.within = detail::fitting<field>(within);
-  made.sentence = sentence;
+  made.bounds = detail::fitting<field>(within);
+  made.description = sentence;
   made.kind = detail::kind_of<field>();
-  made.home = &detail::home_of<home>;
+  made.owner_tag = &detail::home_of<home>;
   made.read = [](const void* object) {
     return detail::read_field(detail::member_at<Member, Deeper...>(*static_cast<const home*>(object)));
   };
@@ -251,13 +252,14 @@ constexpr option internal_option(std::string_view name, const option_bounds& wit
 
 /// An option that is a variable by itself.
 template <class Value>
-constexpr option lone_option(std::string_view name, const option_bounds& within, std::string_view sentence) {
+constexpr option standalone_option(std::string_view name, const option_bounds& within,
+                                   std::string_view sentence) {
   option made;
   made.name = name;
-  made.within = detail::fitting<Value>(within);
-  made.sentence = sentence;
+  made.bounds = detail::fitting<Value>(within);
+  made.description = sentence;
   made.kind = detail::kind_of<Value>();
-  made.home = &detail::home_of<Value>;
+  made.owner_tag = &detail::home_of<Value>;
   made.read = [](const void* object) { return detail::read_field(*static_cast<const Value*>(object)); };
   made.write = [](void* object, const option_value& value) {
     detail::write_field(*static_cast<Value*>(object), value);
@@ -268,16 +270,16 @@ constexpr option lone_option(std::string_view name, const option_bounds& within,
 /// Whether a list is whole: each option is one of `Struct`, no name is there twice, and with `elsewhere`
 /// members that have lists of their own, or are no options, there are as many as the struct has members.
 template <class Struct>
-constexpr bool covers(std::span<const option> all, std::size_t elsewhere = 0) {
+constexpr bool covers_all_members(std::span<const option> all, std::size_t elsewhere = 0) {
   for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].home != &detail::home_of<Struct>) return false;
+    if (all[i].owner_tag != &detail::home_of<Struct>) return false;
     for (std::size_t k = 0; k < i; ++k)
       if (all[i].name == all[k].name) return false;
   }
   return all.size() + elsewhere == field_count<Struct>();
 }
 
-/// The options of one struct under the name that they have for people: "balance.ejection".
+/// The options of one struct under the name that they have for people: "balancing.outlier_detection".
 template <class Struct>
 struct option_list {
   std::string_view name;

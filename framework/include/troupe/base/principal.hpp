@@ -12,7 +12,7 @@ namespace troupe {
 namespace principal_kind {
 inline constexpr std::string_view node = "node";      // a member, by its name
 inline constexpr std::string_view client = "client";  // a program that only calls
-inline constexpr std::string_view person = "operator";
+inline constexpr std::string_view human_operator = "operator";
 /// A gateway's caller without credentials. It has no name, and no certificate is issued for it.
 inline constexpr std::string_view anonymous = "anonymous";
 }  // namespace principal_kind

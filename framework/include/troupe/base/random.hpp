@@ -45,10 +45,10 @@ class random_source {
   }
 
   /// Uniform in [0, 1).
-  constexpr double unit() { return static_cast<double>((*this)() >> 11) * 0x1.0p-53; }
+  constexpr double uniform() { return static_cast<double>((*this)() >> 11) * 0x1.0p-53; }
 
   /// Uniform in [low, high).
-  constexpr double between(double low, double high) { return low + (high - low) * unit(); }
+  constexpr double between(double low, double high) { return low + (high - low) * uniform(); }
 
   /// Leaves `count` of `all`, or all if there are fewer: drawn without repetition, in random order.
   template <class T>
@@ -60,7 +60,7 @@ class random_source {
   }
 
   /// Exponential with the given mean.
-  double exponential(double mean) { return -mean * std::log1p(-unit()); }
+  double exponential(double mean) { return -mean * std::log1p(-uniform()); }
 
  private:
   std::array<std::uint64_t, 4> state_{};

@@ -41,10 +41,10 @@ std::string to_string(code value);
 /// A code from the wire: numbers outside gRPC's set become `unknown`.
 code code_from_wire(std::uint16_t number);
 
-/// What went wrong. `text` is one or more whole sentences without a trailing newline.
+/// What went wrong. `message` is one or more whole sentences without a trailing newline.
 struct error {
   troupe::code code = code::unknown;
-  std::string text;
+  std::string message;
 
   /// "UNAVAILABLE: no replica of shop.Cart is known".
   std::string describe() const;

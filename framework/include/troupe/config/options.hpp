@@ -19,8 +19,8 @@
 #include <troupe/interceptor.hpp>
 #include <troupe/membership/discovery_options.hpp>
 #include <troupe/membership/swim/options.hpp>
+#include <troupe/net/connection_limits.hpp>
 #include <troupe/net/keep_alive.hpp>
-#include <troupe/net/link_limits.hpp>
 #include <troupe/net/tls_mode.hpp>
 #include <troupe/router/core/options.hpp>
 #include <troupe/server/server_options.hpp>
@@ -31,10 +31,6 @@ namespace troupe {
 
 /// Which timing membership uses. `automatic` is `local` when the node listens on a loopback address.
 enum class membership_profile : std::uint8_t { automatic, local, lan };
-enum class fault_injection : bool { refused, allowed };
-enum class call_recording : bool { refused, allowed };
-/// Whether a node may be open to whoever reaches it.
-enum class privacy : bool { kept, waived };
 
 /// Who the node is on its links, and who may call it. Without a certificate whoever has the cluster's key
 /// may.
@@ -52,9 +48,10 @@ struct trust_options {
   std::vector<std::string> roles;
   std::vector<std::string> impersonate;
   std::vector<std::string> served_by;
-  troupe::privacy privacy = troupe::privacy::kept;
+  /// Whether a node without a key may listen on addresses other than loopback.
+  bool insecure = false;
   /// Whether operators may have its calls: see framework/docs/traffic.md.
-  call_recording recording = call_recording::refused;
+  bool allow_recording = false;
 };
 
 /// How a line of the log looks: for people, or an object of JSON a line, for those who collect them.
@@ -77,30 +74,31 @@ struct node_options {
   std::vector<std::string> join;
   std::string zone;
   /// See security/keyring.hpp. Empty: keys are in memory only, and a change of them is to be written where
-  /// `gossip_key` comes from.
+  /// `cluster_key` comes from.
   std::string keyring;
   /// Neither this nor a keyring, nor one that `load_keys` finds: the node is open to everybody who
-  /// reaches it, and listens on loopback alone, unless `trust.privacy` is waived.
-  std::string gossip_key;
+  /// reaches it, and listens on loopback alone, unless `trust.insecure` is set.
+  std::string cluster_key;
   trust_options trust;
   membership::role role = membership::role::member;
 
   std::size_t pool_threads = 2;
-  duration drain_limit = std::chrono::seconds(10);
+  duration drain_timeout = std::chrono::seconds(10);
   log_options log;
-  fault_injection faults = fault_injection::refused;
+  bool allow_faults = false;
 
   membership_profile profile = membership_profile::automatic;
   /// Nothing: the profile's. A file or a command line that sets some of them begins with the profile's.
   std::optional<membership::options> membership;
-  membership::asking_periods gossip;
+  membership::discovery_options discovery;
   server::server_options server;
   router::options routing;
-  net::link_limits links;
-  net::keep_alive_options keep_alive;
+  net::connection_limits connections;
+  net::keepalive_options keepalive;
   /// Where this node answers HTTP, if it does.
   troupe::gateway::options gateway;
-  /// Options of `hosting::list` by the service's name: they go before what the program says where it hosts.
+  /// Options of `service_config::list` by the service's name: they go before what the program says where it
+  /// hosts.
   std::map<std::string, std::vector<option_setting>, std::less<>> hosting;
   /// See every call and every request of this node, in this order.
   std::vector<std::shared_ptr<interceptor>> interceptors;
@@ -115,10 +113,11 @@ struct node_options {
 };
 
 /// Membership's options as a node with these options has them.
-membership::options membership_of(const node_options& options);
+membership::options effective_membership_options(const node_options& options);
 /// `how` the program hosts a service, with what the options say of it instead.
 /// REQUIRES: the options are valid.
-hosting hosting_of(const node_options& options, std::string_view service, hosting how);
+service_config effective_service_config(const node_options& options, std::string_view service,
+                                        service_config how);
 
 /// Overrides `options` by what the file says: tables of options, [node] and one for each section, and
 /// [service."NAME"]. Errors: not_found for a file that is not there; invalid_argument for one that is no

@@ -4,7 +4,7 @@
 //     unsigned shard = 0;
 //     std::vector<std::string> folders;
 //     troupe::program_options own("One replica of one shard.");
-//     own.need("shard", shard, troupe::between(0, 999), "Which part of the corpus this is.");
+//     own.add_required("shard", shard, troupe::between(0, 999), "Which part of the corpus this is.");
 //     own.add("corpus", folders, "Folders of texts.");
 //     return troupe::run(argc, argv, own, [&](troupe::node& node) { ... });
 //   }
@@ -32,53 +32,54 @@ class program_options {
   template <class Value>
   program_options& add(std::string_view name, Value& into, const option_bounds& within,
                        std::string_view sentence) {
-    return add(lone_option<Value>(name, within, sentence), &into, presence::optional);
+    return add(standalone_option<Value>(name, within, sentence), &into, presence::optional);
   }
   template <class Value>
   program_options& add(std::string_view name, Value& into, std::string_view sentence) {
-    return add(name, into, anything_goes(), sentence);
+    return add(name, into, any_value(), sentence);
   }
   /// The same; the program does not start without it.
   template <class Value>
-  program_options& need(std::string_view name, Value& into, const option_bounds& within,
-                        std::string_view sentence) {
-    return add(lone_option<Value>(name, within, sentence), &into, presence::needed);
+  program_options& add_required(std::string_view name, Value& into, const option_bounds& within,
+                                std::string_view sentence) {
+    return add(standalone_option<Value>(name, within, sentence), &into, presence::required);
   }
   template <class Value>
-  program_options& need(std::string_view name, Value& into, std::string_view sentence) {
-    return need(name, into, anything_goes(), sentence);
+  program_options& add_required(std::string_view name, Value& into, std::string_view sentence) {
+    return add_required(name, into, any_value(), sentence);
   }
   /// Takes what is no option, in its order. `shown`: what --help calls it, "WORD...". Without this, words are
   /// an error.
-  program_options& words(std::string_view shown, std::vector<std::string>& into, std::string_view sentence);
+  program_options& add_positional(std::string_view shown, std::vector<std::string>& into,
+                                  std::string_view sentence);
 
   // For whoever reads and shows them.
 
-  enum class presence : bool { optional, needed };
+  enum class presence : bool { optional, required };
   struct entry {
-    option what;
-    void* into = nullptr;
-    presence need = presence::optional;
+    option spec;
+    void* target = nullptr;
+    presence requirement = presence::optional;
   };
-  const std::string& about() const { return about_; }
+  const std::string& description() const { return about_; }
   const std::vector<entry>& entries() const { return entries_; }
   const entry* find(std::string_view written) const;
   /// Errors: already_exists, for a name that is a node's or there twice.
   result<void> check() const;
 
-  struct rest {
-    std::string_view shown;
-    std::string_view sentence;
-    std::vector<std::string>* into = nullptr;  // null: there are no words
+  struct positional_args {
+    std::string_view value_name;
+    std::string_view description;
+    std::vector<std::string>* target = nullptr;  // null: there are no words
   };
-  const rest& rest_of_line() const { return rest_; }
+  const positional_args& positional() const { return rest_; }
 
  private:
   program_options& add(const option& what, void* into, presence need);
 
   std::string about_;
   std::vector<entry> entries_;
-  rest rest_;
+  positional_args rest_;
 };
 
 }  // namespace troupe

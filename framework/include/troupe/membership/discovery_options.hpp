@@ -13,11 +13,11 @@ namespace troupe::membership {
 enum class role : std::uint8_t { member, observer };
 
 /// What each option is, and its bounds, stands in `list`.
-struct asking_periods {
-  /// While nobody is found by the names, it is every membership::options::join_retry.
-  duration resolve_period = std::chrono::seconds(30);
+struct discovery_options {
+  /// While nobody is found by the names, it is every membership::options::join_retry_interval.
+  duration resolve_interval = std::chrono::seconds(30);
 
-  static option_list<asking_periods> list();
+  static option_list<discovery_options> list();
 };
 
 }  // namespace troupe::membership

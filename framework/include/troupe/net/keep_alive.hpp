@@ -11,47 +11,47 @@
 
 namespace troupe::net {
 
-struct keep_alive_options {
+struct keepalive_options {
   duration interval = std::chrono::milliseconds(250);
   /// Raising it forgives long pauses and leaves calls waiting longer on a dead peer.
-  duration patience = std::chrono::milliseconds(400);
-  duration give_up = std::chrono::seconds(15);
+  duration timeout = std::chrono::milliseconds(400);
+  duration close_timeout = std::chrono::seconds(15);
 
   /// What each option is, and its bounds.
-  static option_list<keep_alive_options> list();
+  static option_list<keepalive_options> list();
   /// Errors: invalid_argument, naming the option, its value and its bounds.
   result<void> validate() const;
 };
 
 class keep_alive {
  public:
-  keep_alive(const keep_alive_options& options, time_point now) : options_(options), heard_(now) {}
+  keep_alive(const keepalive_options& options, time_point now) : options_(options), heard_(now) {}
 
-  enum class verdict { fine, ping, fell_silent, silent, dead };
+  enum class status { ok, send_ping, became_unresponsive, unresponsive, dead };
 
-  void heard(time_point now) {
+  void on_receive(time_point now) {
     heard_ = now;
     pinged_ = never;
     silent_ = false;
   }
-  bool silent() const { return silent_; }
+  bool is_unresponsive() const { return silent_; }
 
-  /// What to do now; `fell_silent` once at the change.
-  verdict check(time_point now) {
+  /// What to do now; `became_unresponsive` once at the change.
+  status check(time_point now) {
     if (pinged_ == never) {
-      if (now - heard_ < options_.interval) return verdict::fine;
+      if (now - heard_ < options_.interval) return status::ok;
       pinged_ = now;
-      return verdict::ping;
+      return status::send_ping;
     }
-    if (now - pinged_ < options_.patience) return verdict::fine;
-    if (now - pinged_ >= options_.give_up) return verdict::dead;
-    if (silent_) return verdict::silent;
+    if (now - pinged_ < options_.timeout) return status::ok;
+    if (now - pinged_ >= options_.close_timeout) return status::dead;
+    if (silent_) return status::unresponsive;
     silent_ = true;
-    return verdict::fell_silent;
+    return status::became_unresponsive;
   }
 
  private:
-  keep_alive_options options_;
+  keepalive_options options_;
   time_point heard_;
   time_point pinged_ = never;
   bool silent_ = false;

@@ -36,7 +36,7 @@ class node_impl;
 /// Why a node or a service could not be started: a sentence that says what to do.
 class start_error : public std::runtime_error {
  public:
-  explicit start_error(const error& problem) : std::runtime_error(problem.text), code_(problem.code) {}
+  explicit start_error(const error& problem) : std::runtime_error(problem.message), code_(problem.code) {}
   troupe::code code() const { return code_; }
 
  private:
@@ -51,8 +51,8 @@ inline std::shared_ptr<storage::store> open_store(std::string_view place) {
   return *opened;
 }
 
-/// The members that ask the node something (`host`, `members`, `joined`, `explain...`, `set_policy`,
-/// `use_policy`) wait for its actors: they are refused with FAILED_PRECONDITION, or a start_error, in an
+/// The members that ask the node something (`host`, `members`, `joined`, `explain...`, `set_policy`)
+/// wait for its actors: they are refused with FAILED_PRECONDITION, or a start_error, in an
 /// actor's turn and on the event loop. No member may be called while `stop` runs; stubs may.
 ///
 /// In a child created by fork() the parent's node is inert: `stop` and the destructor do nothing, and the
@@ -74,7 +74,7 @@ class node {
   /// (by copy) in its actor's own context, now and after each time its actor dies. Throws start_error where a
   /// service of that name is hosted here already, or where its construction throws.
   template <class Service, class... Arguments>
-  void host(const hosting& how, Arguments... arguments) {
+  void host(const service_config& how, Arguments... arguments) {
     static_assert(!std::is_base_of_v<virtual_actor, Service>, "virtual actors are hosted by host_virtual");
     host_made(descriptor_of<Service>(), how, [packed = std::make_tuple(std::move(arguments)...)] {
       return std::apply(
@@ -84,7 +84,7 @@ class node {
   }
   template <class Service>
   void host() {
-    host<Service>(hosting{});
+    host<Service>(service_config{});
   }
 
   /// Serves an interface that says $Troupe.virtualActor, once this node is ready. For each key that it owns
@@ -92,13 +92,13 @@ class node {
   /// `using State = bank::AccountState;`; and of `arguments`. All replicas need the same store, which many
   /// services may share, and no other cluster. Throws start_error as `host` does.
   template <class Actor, class... Arguments>
-  void host_virtual(const hosting& how, const std::shared_ptr<storage::store>& store,
+  void host_virtual(const service_config& how, const std::shared_ptr<storage::store>& store,
                     Arguments... arguments) {
     host_actors(Actor::descriptor(), how, store, actor_class::of<Actor>(std::move(arguments)...));
   }
   template <class Actor, class... Arguments>
   void host_virtual(const std::shared_ptr<storage::store>& store, Arguments... arguments) {
-    host_virtual<Actor>(hosting{}, store, std::move(arguments)...);
+    host_virtual<Actor>(service_config{}, store, std::move(arguments)...);
   }
 
   /// A stub for the interface. Cheap to copy; works until the node stops, and fails calls afterwards.
@@ -106,16 +106,16 @@ class node {
   troupe::client<Interface> client() const {
     return troupe::client<Interface>(port());
   }
-  /// The same, for replicas that are hosted under another name than the IDL's: see hosting::as.
+  /// The same, for replicas that are hosted under another name than the IDL's: see service_config::name.
   template <class Interface>
   troupe::client<Interface> client(std::string service) const {
     return troupe::client<Interface>(port(), std::move(service));
   }
   /// Calls without generated code.
-  reflection::dynamic_client reflective() const { return reflection::dynamic_client(port()); }
+  reflection::dynamic_client dynamic_client() const { return reflection::dynamic_client(port()); }
 
   /// Tells the cluster that everything is hosted: `troupe up` waits for it. `run` does it.
-  void ready();
+  void mark_ready();
 
   /// Everyone this node knows, itself included, as of now.
   std::vector<membership::member> members() const;
@@ -128,16 +128,16 @@ class node {
   result<void> set_policy(std::string_view service, balancing::policy_kind kind,
                           std::vector<router::weight_setting> weights = {});
   /// By a policy of your own. It is used, and ends, on the event loop's thread, where nothing may block.
-  result<void> use_policy(std::string_view service, std::unique_ptr<balancing::policy> own);
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> own);
   template <class Interface>
-  result<void> use_policy(std::unique_ptr<balancing::policy> own) {
-    return use_policy(troupe::client<Interface>::descriptor().service, std::move(own));
+  result<void> set_policy(std::unique_ptr<balancing::policy> own) {
+    return set_policy(troupe::client<Interface>::descriptor().service, std::move(own));
   }
 
   /// How this node's router sees the replicas of a service: each one's terms, score, share and state.
   result<balancing::explanation> explain(std::string_view service) const;
   /// A recent call that this node made: who got each attempt, why, and what came of it. `name` as errors
-  /// (call_error::call) and handlers (context::call_id) have it. Errors: not_found where it was not kept;
+  /// (call_error::call_id) and handlers (context::call_id) have it. Errors: not_found where it was not kept;
   /// invalid_argument.
   result<router::recent_call> explain_call(std::string_view name) const;
 
@@ -148,16 +148,16 @@ class node {
   const endpoint* gateway_address() const;
   /// Where it answers Cap'n Proto RPC; the same.
   const endpoint* rpc_address() const;
-  /// Where it answers monitors alone (the option metrics); null: nowhere.
+  /// Where it answers monitors alone (the option metrics_listen); null: nowhere.
   const endpoint* metrics_address() const;
   identity self() const;
   /// Whether others have to show a key of the cluster, or a certificate, before they get anything.
-  bool is_private() const;
+  bool is_encrypted() const;
   /// What the command line held that was no option.
   const std::vector<std::string>& arguments() const;
 
   /// Hands its virtual actors over, takes no new requests, waits for those under way (all up to
-  /// options::drain_limit), leaves the cluster, ends every service and every thread. Once: who calls it
+  /// options::drain_timeout), leaves the cluster, ends every service and every thread. Once: who calls it
   /// besides waits for that end, and gets 0. In an actor's turn, which it would wait for, it throws
   /// application_error. Gives the number of requests that were still under way at the limit.
   /// It also waits for handlers and `on_thread` jobs that are running, so it does not return while one is
@@ -166,15 +166,15 @@ class node {
   /// `what` must not block (to stop the node, have another thread call `stop`). It is told, from some thread
   /// of the node's, when the node should end: the cluster does not take it as a member, another process has
   /// its name, or somebody asked it to by its admin service.
-  void when_asked_to_stop(const std::function<void(const std::string& why)>& what);
+  void on_shutdown_request(const std::function<void(const std::string& why)>& what);
 
  private:
   friend class program_run;
   friend class node_test_peer;
 
-  void host_made(const interface_descriptor& interface, const hosting& how,
+  void host_made(const interface_descriptor& interface, const service_config& how,
                  std::function<std::unique_ptr<service>()> make);
-  void host_actors(const interface_descriptor& interface, const hosting& how,
+  void host_actors(const interface_descriptor& interface, const service_config& how,
                    std::shared_ptr<storage::store> store, actor_class actors);
   std::shared_ptr<router::channel> port() const;
 
@@ -189,7 +189,7 @@ node connect(const std::string& address, node_options options = {});
 /// host services, serves until SIGTERM or SIGINT, drains, and returns the exit code: 0 after a clean end, 1
 /// where starting failed or the cluster does not take the node (with one line on stderr), 2 for a command
 /// line that makes no sense. A signal before the node is ready ends the process at once, as does a second
-/// one. If shutdown has not finished within `drain_limit` (2 s at least), the process exits with status 1.
+/// one. If shutdown has not finished within `drain_timeout` (2 s at least), the process exits with status 1.
 /// The last second of that time is reserved for leaving the cluster.
 ///
 /// `own` are the program's options: they have their values when `setup` is called. A program that declares

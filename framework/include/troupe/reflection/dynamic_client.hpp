@@ -21,7 +21,7 @@ namespace troupe::reflection {
 struct method_view;
 
 /// A method as a call needs it.
-struct method {
+struct method_info {
   std::string service;
   std::string name;
   std::uint64_t interface_id = 0;
@@ -42,22 +42,22 @@ class dynamic_client {
   /// to the replica that the affinity key prefers.
   call<capnp::AnyPointer> start(const method_view& called, capnp::DynamicStruct::Reader params) const;
 
-  /// The same of a method with a stream (method_view::item). If `admit` is set, it limits the stream's
-  /// memory: see router::incoming_stream::limit_memory.
+  /// The same of a method with a stream (method_view::result_item_type). If `admit` is set, it limits the
+  /// stream's memory: see router::incoming_stream::limit_memory.
   stream_call<capnp::AnyPointer, capnp::AnyPointer> start_stream(const method_view& called,
                                                                  capnp::DynamicStruct::Reader params,
                                                                  router::item_admission admit = {}) const;
 
-  /// Of one that takes a stream (method_view::sent); `start_exchange` where it gives one as well.
+  /// Of one that takes a stream (method_view::param_item_type); `start_bidi` where it gives one as well.
   upload_call<capnp::AnyPointer, capnp::AnyPointer> start_upload(const method_view& called,
                                                                  capnp::DynamicStruct::Reader params) const;
-  exchange_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> start_exchange(
+  bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> start_bidi(
       const method_view& called, capnp::DynamicStruct::Reader params) const;
 
   /// `build` gets the capnp::AnyPointer::Builder of the parameters; `affinity` is the hash of the key, if
   /// any.
   template <std::invocable<capnp::AnyPointer::Builder> Build>
-  call<capnp::AnyPointer> start(const method& called, std::optional<std::uint64_t> affinity,
+  call<capnp::AnyPointer> start(const method_info& called, std::optional<std::uint64_t> affinity,
                                 Build&& build) const {
     auto made = prepare(called);
     made->affinity = affinity;
@@ -68,7 +68,7 @@ class dynamic_client {
  private:
   /// With what it needs to read a stream, and to send one.
   router::call_ptr prepare_streams(const method_view& called, capnp::DynamicStruct::Reader params) const;
-  router::call_ptr prepare(const method& called) const;
+  router::call_ptr prepare(const method_info& called) const;
   router::call_ptr prepare(const method_view& called, capnp::DynamicStruct::Reader params) const;
 
   std::shared_ptr<router::channel> port_;

@@ -21,15 +21,15 @@
 namespace troupe::reflection {
 
 struct method_view {
-  method facts;
+  method_info info;
   capnp::StructSchema params;
   capnp::StructSchema results;
   /// What its stream of results has; none where it has no stream.
-  std::optional<capnp::Type> item;
+  std::optional<capnp::Type> result_item_type;
   /// The same of its stream of parameters.
-  std::optional<capnp::Type> sent;
+  std::optional<capnp::Type> param_item_type;
   /// Where that can go on behind an item: the parameter, and the field of the items that it is set to.
-  std::optional<std::pair<capnp::StructSchema::Field, capnp::StructSchema::Field>> resumed_by;
+  std::optional<std::pair<capnp::StructSchema::Field, capnp::StructSchema::Field>> resume_fields;
   /// The declared affinity key: the groups and structs that it is in, then itself; empty where there is none.
   std::vector<capnp::StructSchema::Field> affinity;
 

@@ -27,7 +27,7 @@ using file_reader = std::function<result<std::string>(const std::string& path)>;
 result<void> fill_params(const method_view& called, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files = {});
 
-/// An item of a stream that the method takes (method_view::sent), the same way.
+/// An item of a stream that the method takes (method_view::param_item_type), the same way.
 result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
                        const file_reader& files = {});
 

@@ -15,23 +15,23 @@ struct call_attempt {
   std::string node;     // "cart-2"
   std::string address;  // "127.0.0.1:7102"
   double score = 0;     // at the pick; the lowest wins
-  duration took{0};
+  duration elapsed{0};
   std::string outcome;  // "refused: overloaded, not executed -> tried elsewhere"
 };
 
 struct call_error : error {
-  std::string target;  // "shop.Cart.checkout"
-  std::string call;    // its name (troupe/base/ids.hpp), for `troupe explain`; empty where it never began
-  duration took{0};
-  duration allowed{0};
+  std::string target;   // "shop.Cart.checkout"
+  std::string call_id;  // its name (troupe/base/ids.hpp), for `troupe explain`; empty where it never began
+  duration elapsed{0};
+  duration timeout{0};
   std::vector<call_attempt> attempts;
-  std::string known;  // "3 alive, 1 suspect (cart-4, silent for 4.1 s)"; empty where unknown
-  std::string hint;   // empty where there is nothing to advise
+  std::string replica_summary;  // "3 alive, 1 suspect (cart-4, silent for 4.1 s)"; empty where unknown
+  std::string hint;             // empty where there is nothing to advise
   /// False guarantees that no handler ran for this call, so it is safe to call again whatever the method
   /// does. True if any attempt got a response, even an error, or if its outcome is unknown, or if a stream
   /// had started. `code` is no guide: it describes only the last attempt.
   bool may_have_executed = true;
-  rpc::advice advice = rpc::advice::may_retry;  // from replicas that see everybody overloaded
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // from replicas that see everybody overloaded
 
   /// One attempt a line, as experience shows that people need it:
   ///

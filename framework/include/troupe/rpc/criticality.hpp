@@ -17,16 +17,16 @@ enum class criticality : std::uint8_t {
   critical = 2,  // somebody notices at once: a payment, a login
 };
 
-inline constexpr std::size_t criticalities = 3;
+inline constexpr std::size_t criticality_count = 3;
 
 /// A number from the wire; one that is none of them counts as normal.
 constexpr criticality criticality_from_wire(std::uint8_t number) {
-  return number < criticalities ? static_cast<criticality>(number) : criticality::normal;
+  return number < criticality_count ? static_cast<criticality>(number) : criticality::normal;
 }
 
 std::string_view to_string(criticality value);
 
 /// Is it the call's first attempt, or one that follows (a failover, a backup, a hedge)?
-enum class attempt_kind : bool { first, further };
+enum class attempt_kind : bool { first, subsequent };
 
 }  // namespace troupe::rpc

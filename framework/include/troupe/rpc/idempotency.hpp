@@ -7,34 +7,34 @@
 
 namespace troupe::rpc {
 
-/// `$Troupe.safety` in the IDL; the numbers travel on the wire. Unsafe unless said.
-enum class safety : std::uint8_t {
-  unsafe = 0,      // never executed twice
+/// `$Troupe.idempotency` in the IDL; the numbers travel on the wire. The default is `none`.
+enum class idempotency : std::uint8_t {
+  none = 0,        // never executed twice
   idempotent = 1,  // executing twice is as good as once
   read_only = 2,   // changes nothing
 };
 
 /// `$Troupe.hedge` in the IDL: may a second attempt start when the first is slower than usual? Only where the
-/// method is not unsafe.
+/// method is idempotent or read-only.
 enum class hedging : bool { off, on };
 
-/// `$Troupe.backup` in the IDL: may a second attempt start when the first has stalled? Only where the method
-/// is not unsafe.
-enum class backing : bool { off, on };
+/// `$Troupe.hedgeOnStall` in the IDL: may a second attempt start when the first has stalled? Only where the
+/// method is idempotent or read-only.
+enum class stall_hedging : bool { off, on };
 
-/// `$Troupe.reentrancy` in the IDL: what becomes of a call that comes back to a service which waits for it.
-enum class reentrancy : std::uint8_t {
-  allowed = 0,  // let in, however full the service is
-  queued = 1,   // as any other
-  refused = 2,  // not made
+/// `$Troupe.onCallCycle` in the IDL: what becomes of a call that comes back to a service which waits for it.
+enum class call_cycle : std::uint8_t {
+  admit = 0,   // let in, however full the service is
+  queue = 1,   // as any other
+  reject = 2,  // not made
 };
 
 /// What a replica that refuses for overload advises. `do_not_retry`: it sees that the others are no better
 /// off.
-enum class advice : bool { may_retry, do_not_retry };
+enum class retry_advice : bool { may_retry, do_not_retry };
 
 /// As the IDL spells it: "readOnly".
-std::string_view to_string(safety value);
-std::string_view to_string(reentrancy value);
+std::string_view to_string(idempotency value);
+std::string_view to_string(call_cycle value);
 
 }  // namespace troupe::rpc

@@ -22,14 +22,14 @@ namespace troupe::rpc {
 inline constexpr std::string_view owner_policy = "owner";
 
 struct method_traits {
-  rpc::safety safety = rpc::safety::unsafe;
-  hedging hedge = hedging::off;                 // acted on where the safety allows it
-  backing backup = backing::on;                 // the same
+  rpc::idempotency idempotency = rpc::idempotency::none;
+  hedging hedge = hedging::off;                      // acted on where the idempotency allows it
+  stall_hedging hedge_on_stall = stall_hedging::on;  // the same
   std::optional<rpc::criticality> criticality;  // none: that of the call that is being answered, or normal
-  rpc::reentrancy reentrancy = reentrancy::allowed;
+  rpc::call_cycle on_call_cycle = call_cycle::admit;
   /// Between two items of a stream; 0: any time. In seconds, as each call carries it.
-  using quiet_time = std::chrono::duration<std::uint16_t>;
-  quiet_time idle{0};
+  using idle_duration = std::chrono::duration<std::uint16_t>;
+  idle_duration stream_idle_timeout{0};
   duration timeout = std::chrono::seconds(1);  // for the whole call, attempts included
 
   constexpr rpc::criticality criticality_or_normal() const {

@@ -36,7 +36,7 @@ struct trace_context {
   /// In [0, 1), evenly: who is refused first while there are too many requests. All calls that are made for
   /// one user's request have the same, and nobody has a low one for long: it changes every 16 s of the wall
   /// clock. 1 without a trace.
-  double level(std::uint64_t wall_seconds) const {
+  double shedding_priority(std::uint64_t wall_seconds) const {
     return *this ? static_cast<double>(mix(high ^ mix(low ^ mix(wall_seconds / 16))) >> 11) * 0x1.0p-53 : 1;
   }
 
@@ -51,6 +51,6 @@ std::uint64_t span_of(attempt_id attempt, const identity& caller);
 /// That of a call with several attempts, theirs being below it.
 std::uint64_t span_of(call_id call, const identity& caller);
 /// That of an attempt's execution.
-std::uint64_t span_below(std::uint64_t attempt);
+std::uint64_t server_span_of(std::uint64_t attempt);
 
 }  // namespace troupe::rpc

@@ -1,6 +1,6 @@
 // How a service is hosted: where its turns run, and how much it admits. What each option is, and its bounds,
 // stands in `list`. What a program writes is the default: who runs the nodes may say otherwise for a service
-// by its name, as [service."shop.Cart"] hosting.in_flight_max = 64.
+// by its name, as [service."shop.Cart"] hosting.max_in_flight = 64.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +24,12 @@ enum class placement : std::uint8_t {
 std::string_view to_string(placement value);
 
 /// How a service is hosted.
-struct hosting {
+struct service_config {
   placement runs_on = placement::pool;
   /// The limit on requests that are queued, running or suspended. Further requests fail with
   /// RESOURCE_EXHAUSTED, unexecuted. With `priority_shedding`, normal requests may use 90% of it and
   /// sheddable ones 70%.
-  std::uint32_t in_flight_max = admission::options{}.in_flight_max;
+  std::uint32_t max_in_flight = admission::options{}.max_in_flight;
   /// The limit on requests that wait to start, for each instance. Beyond it, those with the lowest priority
   /// are rejected.
   std::uint32_t max_queue_size = admission::options{}.max_queue_size;
@@ -48,13 +48,15 @@ struct hosting {
   /// The name to serve under; empty is the IDL's. For an interface that is served in several parts, each with
   /// its own replicas: "search.Shard.2". 1 to 128 characters of A-Z a-z 0-9 . _ -, not beginning
   /// with . or -
-  std::string as;
+  std::string name;
   /// Of a service of virtual actors.
   sharding::options actors;
 
-  std::string name_for(std::string_view declared) const { return as.empty() ? std::string(declared) : as; }
+  std::string name_for(std::string_view declared) const {
+    return name.empty() ? std::string(declared) : name;
+  }
   admission::options admission_options() const;
-  static option_list<hosting> list();
+  static option_list<service_config> list();
 };
 
 }  // namespace troupe

@@ -27,22 +27,22 @@
 #include <vector>
 
 #include <troupe/base/random.hpp>
-#include <troupe/net/link_fault.hpp>
+#include <troupe/net/network_fault.hpp>
 #include <troupe/node/node.hpp>
 
 namespace troupe::testing {
 
-using net::link_fault;
+using net::network_fault;
 class test_log;
 
 /// An argument of a service that is another one on each node.
 template <class Value>
-struct of_node {
+struct per_node {
   Value (*get)(node&);
 };
 template <class Interface>
-inline constexpr of_node<client<Interface>> client_of{[](node& on) { return on.client<Interface>(); }};
-inline constexpr of_node<std::string> node_name{[](node& on) { return on.name(); }};
+inline constexpr per_node<client<Interface>> client_of{[](node& on) { return on.client<Interface>(); }};
+inline constexpr per_node<std::string> node_name{[](node& on) { return on.name(); }};
 
 /// All members are for the thread that made it, and not for handlers. They throw std::logic_error for a node
 /// that is not there, or not in a state for it.
@@ -109,7 +109,9 @@ class cluster {
   void thaw(std::size_t which);
 
   /// Of one way, in place of its fault before. It outlasts restarts.
-  void impair(std::size_t from, std::size_t to, const link_fault& how) { overlay(from, to, 0, how); }
+  void impair(std::size_t from, std::size_t to, const network_fault& how) {
+    set_fault_layer(from, to, 0, how);
+  }
   void cut(std::size_t from, std::size_t to) { impair(from, to, {.drop_percent = 100}); }
   /// Cuts all ways between these and those.
   void partition(const nodes& these, const nodes& those);
@@ -139,12 +141,12 @@ class cluster {
   friend std::ostream& operator<<(std::ostream& to, const cluster& of);
 
  protected:
-  void note(std::size_t which, std::string what);
+  void log_event(std::size_t which, std::string what);
   void start(std::size_t which);
   /// Whether it runs, is set up, and is not frozen.
   bool is_up(std::size_t which) const;
   /// Of the faults that a way has in several layers, the worst holds. The test's own is 0.
-  void overlay(std::size_t from, std::size_t to, std::size_t layer, const link_fault& how);
+  void set_fault_layer(std::size_t from, std::size_t to, std::size_t layer, const network_fault& how);
   /// Whether nodes are being asked, for a moment: none may end meanwhile.
   bool is_busy() const { return operations_ > 0; }
   void kill_all();
@@ -152,10 +154,10 @@ class cluster {
   // What a simulation does otherwise.
 
   virtual std::unique_ptr<node> make_node(const node_options& wanted);
-  enum class halted : std::uint8_t { no, for_now, for_good };
-  virtual void halt(std::size_t which, halted how);
+  enum class halt_mode : std::uint8_t { running, paused, killed };
+  virtual void halt(std::size_t which, halt_mode how);
   /// Calls `take` whenever there are turns, until it says that all is over.
-  virtual void take_turns(runtime::run_queue& turns, const std::function<bool()>& take);
+  virtual void run_turns(runtime::run_queue& turns, const std::function<bool()>& take);
 
   std::string subnet;  // "127.1.2."
 
@@ -168,14 +170,14 @@ class cluster {
     std::unique_ptr<node> running;
     bool is_set_up = false, is_frozen = false;
     std::promise<void> thawed;
-    std::map<std::pair<std::size_t, std::size_t>, link_fault> faults;  // by whence, and layer
+    std::map<std::pair<std::size_t, std::size_t>, network_fault> faults;  // by whence, and layer
   };
   class operation;
 
   static std::string group_for(std::string_view service);
   static const auto& given(const auto& argument, node&) { return argument; }
   template <class Value>
-  static Value given(const of_node<Value>& argument, node& on) {
+  static Value given(const per_node<Value>& argument, node& on) {
     return argument.get(on);
   }
 
@@ -183,7 +185,7 @@ class cluster {
   void require_running(std::size_t which) const;
   node& caller();
   node_options options_of(const std::string& node_called, node_options wanted) const;
-  link_fault apply_faults(std::size_t from, std::size_t to);
+  network_fault apply_faults(std::size_t from, std::size_t to);
   bool poll(const std::function<bool()>& is_so, duration limit);
   enum class absent : bool { ignored, noticed };
   bool all_agree(absent those);

@@ -15,8 +15,8 @@ namespace troupe::wire {
 /// The numbers travel.
 enum class feature : std::uint16_t {
   load_queries = 0,   // asking for a load report, and telling it
-  bouncing = 1,       // a request may say how many others it is willing to meet
-  presence = 2,       // a stream may be opened only to prove that somebody is there
+  redirects = 1,      // a request may say how many others it is willing to meet
+  sync_pings = 2,     // a stream may be opened only to prove that somebody is there
   chunks = 3,         // a long message may come in pieces
   streams = 4,        // a reply may open a stream of items
   impersonation = 5,  // a gateway may call on behalf of its caller
@@ -33,12 +33,12 @@ class feature_set {
   }
   /// What this release speaks.
   static constexpr feature_set all() {
-    return {feature::load_queries, feature::bouncing, feature::presence,
-            feature::chunks,       feature::streams,  feature::impersonation};
+    return {feature::load_queries, feature::redirects, feature::sync_pings,
+            feature::chunks,       feature::streams,   feature::impersonation};
   }
   /// What a side speaks that says nothing of features: this never grows.
-  static constexpr feature_set unsaid() {
-    return {feature::load_queries, feature::bouncing, feature::presence};
+  static constexpr feature_set baseline() {
+    return {feature::load_queries, feature::redirects, feature::sync_pings};
   }
 
   constexpr bool has(feature one) const { return (bits_ & bit(one)) != 0; }
@@ -56,7 +56,7 @@ class feature_set {
   std::uint64_t bits_ = 0;
 };
 
-/// "load_queries, bouncing"; "none".
+/// "load_queries, redirects"; "none".
 std::string to_string(feature_set all);
 
 }  // namespace troupe::wire

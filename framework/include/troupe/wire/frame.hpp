@@ -30,10 +30,13 @@ inline constexpr std::size_t header_bytes = 8;
 
 /// What an untrusted sender may make this process do.
 struct frame_limits {
-  /// Header not included.
-  std::uint32_t words_max = 8u << 20;
+  /// In bytes, without the frame header.
+  std::size_t max_message_size = 64u << 20;
   /// Cap'n Proto's own default.
-  int nesting_max = 64;
+  int max_nesting_depth = 64;
+
+  /// `max_message_size` in 8-byte words, rounded down.
+  constexpr std::size_t max_message_words() const { return max_message_size / sizeof(capnp::word); }
 
   /// What each option is, and its bounds.
   static option_list<frame_limits> list();
@@ -41,7 +44,7 @@ struct frame_limits {
 
 /// One whole message, kept alive by its slab.
 struct frame {
-  std::shared_ptr<const capnp::word[]> hold;
+  std::shared_ptr<const capnp::word[]> storage;
   std::span<const capnp::word> words;
 };
 
@@ -55,25 +58,25 @@ class chunk_reader;
 class frame_splitter {
  public:
   /// A stranger may say hello, and costs no more memory than that takes.
-  enum class sender : std::uint8_t { known, stranger };
-  explicit frame_splitter(const frame_limits& limits, sender who = sender::known);
+  enum class sender : std::uint8_t { established, handshake_pending };
+  explicit frame_splitter(const frame_limits& limits, sender who = sender::established);
   ~frame_splitter();
   /// From now on its sender is known, and speaks these features.
-  void introduced(feature_set agreed);
+  void complete_handshake(feature_set agreed);
 
   /// Where the next read may put its bytes: 4 KiB at least, but for what belongs to a chunk.
-  std::span<std::byte> space();
+  std::span<std::byte> read_buffer();
 
   /// `size` bytes were put there: appends the frames they complete. Errors: invalid_argument for a header
   /// without the magic, resource_exhausted for a frame over the limit; after an error the link must close.
-  result<void> filled(std::size_t size, std::vector<frame>& out);
+  result<void> commit(std::size_t size, std::vector<frame>& out);
   /// Bytes of frames that are not whole yet.
-  std::size_t unfinished() const;
-  /// See chunk_reader::filter. Must not be called between `space` and `filled`.
+  std::size_t partial_bytes() const;
+  /// See chunk_reader::filter. Must not be called between `read_buffer` and `commit`.
   void filter_partial_messages(const partial_message_filter& keep);
-  bool is_of_stranger() const { return who_ == sender::stranger; }
+  bool is_handshake_pending() const { return who_ == sender::handshake_pending; }
   /// After an error: what a peer that speaks something else is told in its own language; empty: nothing.
-  std::string_view last_words() const { return last_words_; }
+  std::string_view error_reply() const { return last_words_; }
 
  private:
   struct header {
@@ -103,10 +106,11 @@ class frame_splitter {
   std::string_view last_words_;
 };
 
-/// For errors about a message over the limit: "128 MiB, over the limit of 64 MiB (links.frames.words_max)".
-std::string too_long(std::size_t words, const frame_limits& limits);
+/// For errors about a message over the limit: "128 MiB, over the limit of 64 MiB
+/// (connections.frames.max_message_size)".
+std::string describe_oversize(std::size_t words, const frame_limits& limits);
 
-/// Size of the message as a frame without its header: what `frame_limits::words_max` bounds.
+/// Size of the message as a frame without its header: what `frame_limits::max_message_size` bounds.
 std::size_t message_words(capnp::MessageBuilder& message);
 
 /// Size of the message as a frame, header included.

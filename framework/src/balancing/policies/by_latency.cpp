@@ -6,7 +6,7 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_by_latency() { return std::make_unique<by_latency>(); }
 
-preference by_latency::pick(const candidates& among, const request&, random_source& random) {
+pick_result by_latency::pick(const candidates& among, const pick_args&, random_source& random) {
   const double floor = to_seconds(among.settings().cost_floor);
   return {pick_min(among, burdens_, random, [&](replica_index i) { return among.latency(i) + floor; })};
 }

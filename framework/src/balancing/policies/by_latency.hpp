@@ -12,7 +12,7 @@ namespace troupe::balancing {
 class by_latency final : public policy {
  public:
   std::string_view name() const override { return "by_latency"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   std::vector<double> burdens_;  // of the candidates, in their order

@@ -1,5 +1,5 @@
 // The cost term's failures alone: the highest smoothed share of successes p_i of the method group; of those
-// within options::tie of it, the one with the least load. O(replicas).
+// within options::score_tolerance of it, the one with the least load. O(replicas).
 #pragma once
 
 #include <string_view>
@@ -14,7 +14,7 @@ namespace troupe::balancing {
 class by_success_rate final : public policy {
  public:
   std::string_view name() const override { return "by_success_rate"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   by_load among_equals_;

@@ -7,9 +7,9 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_c3() { return std::make_unique<c3>(); }
 
-preference c3::pick(const candidates& among, const request&, random_source& random) {
+pick_result c3::pick(const candidates& among, const pick_args&, random_source& random) {
   const auto burden = [&](replica_index i) {
-    const double service = among.now().base * among.slowness(i);
+    const double service = among.baseline().base * among.relative_service_time(i);
     const double queue = 1 + among.load(i);
     return among.latency(i) - service + queue * queue * queue * service;
   };

@@ -14,7 +14,7 @@ namespace troupe::balancing {
 class c3 final : public policy {
  public:
   std::string_view name() const override { return "c3"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   std::vector<double> burdens_;  // of the candidates, in their order

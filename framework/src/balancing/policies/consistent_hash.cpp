@@ -4,10 +4,10 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_consistent_hash() { return std::make_unique<consistent_hash>(); }
 
-preference consistent_hash::pick(const candidates& among, const request& what, random_source& random) {
+pick_result consistent_hash::pick(const candidates& among, const pick_args& what, random_source& random) {
   if (!what.key) return without_key_.pick(among, what, random);
-  const auto owner = among.owner(*what.key, among.fullest());
-  return owner ? preference{*owner} : without_key_.pick(among, what, random);
+  const auto owner = among.owner(*what.key, among.hard_load_bound());
+  return owner ? pick_result{*owner} : without_key_.pick(among, what, random);
 }
 
 }  // namespace troupe::balancing

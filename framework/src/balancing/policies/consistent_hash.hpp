@@ -14,7 +14,7 @@ namespace troupe::balancing {
 class consistent_hash final : public policy {
  public:
   std::string_view name() const override { return "consistent_hash"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   dynamic_score without_key_;

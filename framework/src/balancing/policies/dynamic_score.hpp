@@ -1,5 +1,5 @@
-// The lowest score, uniformly among those within options::tie of it. With a key: its owner, while that is
-// dearer by no more than the weight of the term `affinity`. O(replicas / 64).
+// The lowest score, uniformly among those within options::score_tolerance of it. With a key: its owner, while
+// that is dearer by no more than the weight of the term `affinity`. O(replicas / 64).
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,7 @@ namespace troupe::balancing {
 class dynamic_score final : public policy {
  public:
   std::string_view name() const override { return "dynamic_score"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -11,7 +11,7 @@ namespace troupe::balancing {
 class least_loaded final : public policy {
  public:
   std::string_view name() const override { return "least_loaded"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -14,10 +14,10 @@ void maglev::build(const replica_table& everyone) {
   generation_ = everyone.generation();
 }
 
-preference maglev::pick(const candidates& among, const request& what, random_source& random) {
+pick_result maglev::pick(const candidates& among, const pick_args& what, random_source& random) {
   if (!what.key) return otherwise_.pick(among, what, random);
-  if (table_.empty() || generation_ != among.everyone().generation()) build(among.everyone());
-  const double bound = among.fullest();
+  if (table_.empty() || generation_ != among.all_replicas().generation()) build(among.all_replicas());
+  const double bound = among.hard_load_bound();
   for (std::uint32_t nth = 0; nth < hash_ring::probes; ++nth) {
     const replica_index i = table_.owner(*what.key, nth);
     if (among.contains(i) && among.load(i) + 1 <= bound) return {i};

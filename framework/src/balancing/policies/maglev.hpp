@@ -20,7 +20,7 @@ namespace troupe::balancing {
 class maglev final : public policy {
  public:
   std::string_view name() const override { return "maglev"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   void build(const replica_table& everyone);

@@ -21,10 +21,10 @@ replica_index pick_p2c(const candidates& among, random_source& random, Burden bu
   const std::uint32_t second = random.below(count - 1);
   const replica_index a = among[first];
   const replica_index b = among[second + (second >= first ? 1 : 0)];
-  if (among.wants_trial(a)) return a;
-  if (among.wants_trial(b)) return b;
-  const bool doubt = among.is_doubtful(a);
-  if (doubt != among.is_doubtful(b)) return doubt ? b : a;
+  if (among.needs_trial(a)) return a;
+  if (among.needs_trial(b)) return b;
+  const bool doubt = among.is_deprioritized(a);
+  if (doubt != among.is_deprioritized(b)) return doubt ? b : a;
   // A branch that is guessed: as a conditional move, all that follows the pick would wait for both burdens.
   const bool first_wins = burden(a) <= burden(b);
   return __builtin_expect_with_probability(first_wins, 1, .995) ? a : b;

@@ -14,7 +14,7 @@ namespace troupe::balancing {
 class peak_ewma final : public policy {
  public:
   std::string_view name() const override { return "peak_ewma"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -12,8 +12,8 @@
 namespace troupe::balancing {
 
 /// Who wants a trial; else the one with the least `burden(replica)`, which is > 0, uniformly among those
-/// within options::tie of it, relatively. Whoever is doubtful comes after all others. `burdens` is
-/// overwritten; kept by the caller, so that a pick allocates nothing. O(candidates).
+/// within options::score_tolerance of it, relatively. Whoever is doubtful comes after all others. `burdens`
+/// is overwritten; kept by the caller, so that a pick allocates nothing. O(candidates).
 template <class Burden>
 replica_index pick_min(const candidates& among, std::vector<double>& burdens, random_source& random,
                        Burden burden) {
@@ -22,11 +22,11 @@ replica_index pick_min(const candidates& among, std::vector<double>& burdens, ra
   double least = std::numeric_limits<double>::infinity();
   for (std::size_t k = 0; k < among.size(); ++k) {
     const replica_index i = among[k];
-    if (among.wants_trial(i)) return i;
-    burdens[k] = burden(i) * (among.is_doubtful(i) ? last_resort : 1);
+    if (among.needs_trial(i)) return i;
+    burdens[k] = burden(i) * (among.is_deprioritized(i) ? last_resort : 1);
     least = std::min(least, burdens[k]);
   }
-  const double limit = least * (1 + among.settings().tie);
+  const double limit = least * (1 + among.settings().score_tolerance);
   std::uint32_t equals = 0;
   for (const double each : burdens) equals += each <= limit;
   std::uint32_t nth = random.below(equals);

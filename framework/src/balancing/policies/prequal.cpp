@@ -13,7 +13,7 @@ constexpr double quantile_hot = 0.8408964152537145;  // 2^-0.25
 
 std::unique_ptr<policy> make_prequal() { return std::make_unique<prequal>(); }
 
-preference prequal::pick(const candidates& among, const request& what, random_source& random) {
+pick_result prequal::pick(const candidates& among, const pick_args& what, random_source& random) {
   // Floyd's sampling: as many as the pool holds, none twice.
   const std::uint32_t count = among.size();
   const std::uint32_t wanted = std::min(count, pool_max);
@@ -23,7 +23,7 @@ preference prequal::pick(const candidates& among, const request& what, random_so
   for (std::uint32_t last = count - wanted; last < count; ++last) {
     replica_index i = among[random.below(last + 1)];
     if (std::find(pool_.begin(), pool_end(), i) != pool_end()) i = among[last];
-    if (among.wants_trial(i)) return {i};
+    if (among.needs_trial(i)) return {i};
     in_flight[drawn] = among.load(i);
     pool_[drawn++] = i;
   }
@@ -33,7 +33,7 @@ preference prequal::pick(const candidates& among, const request& what, random_so
   std::uint32_t cold = 0;
   for (std::uint32_t k = 0; k < drawn; ++k)
     if (in_flight[k] <= *quantile) pool_[cold++] = pool_[k];
-  return among_cold_.pick(among.only(std::span(pool_).first(cold)), what, random);
+  return among_cold_.pick(among.subset(std::span(pool_).first(cold)), what, random);
 }
 
 }  // namespace troupe::balancing

@@ -16,7 +16,7 @@ namespace troupe::balancing {
 class prequal final : public policy {
  public:
   std::string_view name() const override { return "prequal"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 
  private:
   static constexpr std::uint32_t pool_max = 16;

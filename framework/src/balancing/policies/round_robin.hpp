@@ -10,8 +10,8 @@ namespace troupe::balancing {
 class round_robin final : public policy {
  public:
   std::string_view name() const override { return "round_robin"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
-  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<round_robin>(*this); }
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  std::unique_ptr<policy> clone_for_explain() const override { return std::make_unique<round_robin>(*this); }
 
  private:
   replica_index next_ = 0;

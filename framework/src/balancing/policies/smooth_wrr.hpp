@@ -16,7 +16,7 @@ class smooth_wrr {
   /// `weight(replica)` is > 0. O(candidates).
   template <class Weight>
   replica_index take(const candidates& among, Weight weight) {
-    if (credit_.size() < among.everyone().size()) credit_.resize(among.everyone().size());
+    if (credit_.size() < among.all_replicas().size()) credit_.resize(among.all_replicas().size());
     double total = 0;
     replica_index best = among[0];
     for (const replica_index i : among) {

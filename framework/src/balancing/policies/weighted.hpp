@@ -1,4 +1,4 @@
-// In proportion to the weight that each node states for the service (replica_facts::weight). O(replicas).
+// In proportion to the weight that each node states for the service (replica_info::weight). O(replicas).
 #pragma once
 
 #include <string_view>
@@ -12,8 +12,8 @@ namespace troupe::balancing {
 class weighted final : public policy {
  public:
   std::string_view name() const override { return "weighted"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
-  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<weighted>(*this); }
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  std::unique_ptr<policy> clone_for_explain() const override { return std::make_unique<weighted>(*this); }
 
  private:
   smooth_wrr turns_;

@@ -16,8 +16,10 @@ namespace troupe::balancing {
 class weighted_by_metrics final : public policy {
  public:
   std::string_view name() const override { return "weighted_by_metrics"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
-  std::unique_ptr<policy> copy_turns() const override { return std::make_unique<weighted_by_metrics>(*this); }
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  std::unique_ptr<policy> clone_for_explain() const override {
+    return std::make_unique<weighted_by_metrics>(*this);
+  }
 
  private:
   smooth_wrr turns_;

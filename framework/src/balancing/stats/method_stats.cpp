@@ -21,7 +21,7 @@ constexpr double method_fading = 10;  // s
 }  // namespace
 
 method_stats::method_stats(const options& settings, std::uint64_t salt)
-    : settings_(&settings), ejection_(settings.ejection, salt) {}
+    : settings_(&settings), ejection_(settings.outlier_detection, salt) {}
 
 void method_stats::reset(replica_index replica, bool present) {
   if (replica >= counts_.size()) {
@@ -73,7 +73,7 @@ bool method_stats::is_slow(double trip, double depth, double usual_path) const {
   double expected = at_.service * (depth - 1) + at_.base + std::max(usual_path, 0.);
   // If most replicas return errors at once, the median service time is that of an error.
   expected = std::max(expected, errors_upper_ * at_.success_latency);
-  return measured_ && trip > settings_->ejection.slow_factor * (expected + to_seconds(slow_floor));
+  return measured_ && trip > settings_->outlier_detection.slow_factor * (expected + to_seconds(slow_floor));
 }
 
 void method_stats::refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all,

@@ -87,9 +87,9 @@ class routed_service final : public capnp::Capability::Server {
 
   DispatchCallResult dispatchCall(std::uint64_t interface_id, std::uint16_t ordinal,
                                   any_context context) override {
-    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->text);
+    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->message);
     auto answered = known_.find(name_).then([=, this](const found_interface& found) {
-      if (!found) raise(found.error().code, found.error().text);
+      if (!found) raise(found.error().code, found.error().message);
       const auto* const method = (*found)->find(interface_id, ordinal);
       if (method == nullptr) raise(code::unimplemented, name_ + " has no such method");
       return call(*method, context).attach(interface_ptr(*found));
@@ -99,9 +99,8 @@ class routed_service final : public capnp::Capability::Server {
 
  private:
   kj::Promise<void> call(const reflection::method_view& method, any_context context) {
-    if (method.item || method.sent)
-      raise(code::unimplemented,
-            name_ + "." + method.facts.name + " has a stream, which is not brought here");
+    if (method.result_item_type || method.param_item_type)
+      raise(code::unimplemented, name_ + "." + method.info.name + " has a stream, which is not brought here");
     const auto params = context.getParams().getAs<capnp::DynamicStruct>(method.params);
     const auto calls = calls_.on_behalf_of(caller_.authenticate());
     // The request message is released when the call no longer needs it.
@@ -109,18 +108,18 @@ class routed_service final : public capnp::Capability::Server {
     auto build = [calls, &method, params, message = std::make_shared<decltype(release)>(kj::mv(release))] {
       return calls.start(method, params);
     };
-    const auto& traits = method.facts.traits;
+    const auto& traits = method.info.traits;
     auto unary = kj::heap<buffered_call>(
         buffered_call::request{std::move(build), params.totalSize().wordCount * sizeof(capnp::word),
-                               traits.safety, traits.timeout},
+                               traits.idempotency, traits.timeout},
         peer_->client.new_reservation(), peer_->client.timer);
     auto answered = unary->run().then([this, context](buffered_call::outcome&& response) mutable {
-      if (!response) raise(response.error().code, response.error().text);
+      if (!response) raise(response.error().code, response.error().message);
       if (!*response) raise(response->error().code, response->error().describe());
       if (peer_->stream == nullptr) return;
       if (const auto bytes = response->message_bytes(); !peer_->stream->charge_results(bytes))
         raise(code::resource_exhausted,
-              buffers_full(bytes, "the call was executed, but its response was dropped").text);
+              buffers_full(bytes, "the call was executed, but its response was dropped").message);
       const capnp::AnyPointer::Reader results = **response;
       context.getResults(results.targetSize()).set(results);
     });
@@ -155,10 +154,10 @@ class directory final : public idl::Gateway::Server {
 
   kj::Promise<void> service(ServiceContext context) override {
     caller_.authenticate();
-    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->text);
+    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->message);
     return known_.find(context.getParams().getName().cStr())
         .then([this, context](const found_interface& found) mutable {
-          if (!found) raise(found.error().code, found.error().text);
+          if (!found) raise(found.error().code, found.error().message);
           context.getResults(one_capability)
               .setService(peer_->charge(kj::heap<routed_service>((*found)->service(), known_, node_.calls,
                                                                  unanswered_, caller_, peer_),

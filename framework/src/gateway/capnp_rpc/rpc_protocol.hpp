@@ -24,8 +24,8 @@ class rpc_protocol final : public protocol {
         callers_(callers),
         config_(config),
         unanswered_(unanswered),
-        state_budget_(std::make_shared<memory_budget>(config.address_buffer_max / 4, config.buffer_max / 4)) {
-  }
+        state_budget_(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address / 4,
+                                                      config.max_buffer_bytes / 4)) {}
 
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
                           const std::string& certified) override;

@@ -49,7 +49,8 @@ bool rpc_stream::charge() {
   const bool output_fits = output_.try_resize(output_bytes());
   const auto state_bytes = *object_bytes_ + question_bytes_;
   // The budget would let a single reservation grow without bound, as if it were one large message.
-  return state_bytes <= config_.address_buffer_max / 4 && state_.try_resize(state_bytes) && output_fits;
+  return state_bytes <= config_.max_buffer_bytes_per_address / 4 && state_.try_resize(state_bytes) &&
+         output_fits;
 }
 
 bool rpc_stream::charge_results(std::size_t bytes) {
@@ -66,17 +67,17 @@ kj::Promise<void> rpc_stream::wait_until_readable() {
   // The write timeout ends a pause for output.
   if (output_bytes() == 0)
     written.promise =
-        written.promise.exclusiveJoin(client_.timer.afterDelay(to_kj(config_.body_within)).then([this] {
-          KJ_REQUIRE(
-              charge(),
-              "the unfinished calls of this connection exceed a quarter of gateway.address_buffer_max");
+        written.promise.exclusiveJoin(client_.timer.afterDelay(to_kj(config_.body_timeout)).then([this] {
+          KJ_REQUIRE(charge(),
+                     "the unfinished calls of this connection exceed a quarter of "
+                     "gateway.max_buffer_bytes_per_address");
         }));
   return written.promise.then([this] { return wait_until_readable(); });
 }
 
 kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> rpc_stream::tryReadMessage(
     kj::ArrayPtr<kj::AutoCloseFd>, capnp::ReaderOptions limits, kj::ArrayPtr<capnp::word> scratch) {
-  limits.traversalLimitInWords = config_.body_max / sizeof(capnp::word);
+  limits.traversalLimitInWords = config_.max_body_bytes / sizeof(capnp::word);
   return kj::evalLater([this] { return wait_until_readable(); })
       .then([this, limits, scratch] { return capnp::tryReadMessage(*this, limits, scratch); })
       .then([this](kj::Maybe<kj::Own<capnp::MessageReader>> read) -> kj::Maybe<capnp::MessageReaderAndFds> {
@@ -89,11 +90,13 @@ kj::Promise<std::size_t> rpc_stream::tryRead(void* buffer, std::size_t least, st
   if (least <= memory_budget::small_bytes) return socket_->tryRead(buffer, least, most);
   // The buffer is already allocated, but its pages are not resident until they are written.
   large_message_ = client_.new_reservation();
-  return wait_for_memory(*large_message_, least, client_.timer, config_.body_within)
+  return wait_for_memory(*large_message_, least, client_.timer, config_.body_timeout)
       .then([this, buffer, least, most](bool granted) {
-        KJ_REQUIRE(granted, "a message did not fit into gateway.address_buffer_max or gateway.buffer_max",
-                   least);
-        return client_.timer.timeoutAfter(to_kj(config_.body_within), socket_->tryRead(buffer, least, most));
+        KJ_REQUIRE(
+            granted,
+            "a message did not fit into gateway.max_buffer_bytes_per_address or gateway.max_buffer_bytes",
+            least);
+        return client_.timer.timeoutAfter(to_kj(config_.body_timeout), socket_->tryRead(buffer, least, most));
       });
 }
 

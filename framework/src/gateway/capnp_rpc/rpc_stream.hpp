@@ -2,7 +2,7 @@
 //
 // Cap'n Proto itself bounds neither its output queue nor its table of unfinished questions. This stream stops
 // reading while too much output is queued or the budget is exhausted. It fails, which closes the connection,
-// if the budget stays exhausted or a large message does not arrive within `gateway.body_within`.
+// if the budget stays exhausted or a large message does not arrive within `gateway.body_timeout`.
 //
 // Each message is validated on arrival (troupe/detail/wire/validation.hpp), and an invalid one closes the
 // connection. The gateway copies parameters into a request, so aliased pointers would multiply their size.

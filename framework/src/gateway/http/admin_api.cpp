@@ -24,8 +24,9 @@ namespace {
 constexpr duration answers_within = std::chrono::seconds(1);
 
 // What a later release adds is not told to everybody by itself.
-constexpr std::array<std::string_view, 10> questions = {
-    "node", "members", "services", "explain", "links", "calls", "explainCall", "events", "trace", "watch"};
+constexpr std::array<std::string_view, 10> questions = {"node",        "members", "services",    "explain",
+                                                        "connections", "calls",   "explainCall", "events",
+                                                        "trace",       "watch"};
 constexpr std::array<std::string_view, 3> orders = {"drain", "policy", "fault"};
 
 error no_such(const std::string& name, std::span<const std::string_view> among) {
@@ -88,11 +89,11 @@ result<admin_api::question_ptr> admin_api::read(kj::StringPtr url,
 
 kj::Promise<void> admin_api::ask(const question_ptr& what, const std::vector<named_node>& members,
                                  request::stream_form form, const responder& to) {
-  if (what->node == "*" && !what->method->item)
+  if (what->node == "*" && !what->method->result_item_type)
     return ask_all(what, members).then([to](const reply& said) { return to.say(said); });
   const auto one = whom(*what, members);
   if (!one) return to.say(refusal(one.error()));
-  if (what->method->item) return follow(what, *one, form, to);
+  if (what->method->result_item_type) return follow(what, *one, form, to);
   return ask_one(what, *one).then([to](const reply& said) { return to.say(said); });
 }
 
@@ -111,8 +112,8 @@ kj::Promise<reply> admin_api::ask_one(const question_ptr& what, node_id whom) {
   return promised<response>([&](auto told) {
            node_.calls.on_behalf_of(what->principal)
                .start(*what->method, what->params.asReader())
-               .on(whom)
-               .within(answers_within)
+               .to_node(whom)
+               .timeout(answers_within)
                .then(std::move(told));
          })
       .then([what](const std::shared_ptr<response>& said) { return reply_of(*said, what->method->results); });
@@ -133,11 +134,11 @@ kj::Promise<reply> admin_api::ask_all(const question_ptr& what, const std::vecto
 
 kj::Promise<void> admin_api::follow(const question_ptr& what, node_id whom, request::stream_form form,
                                     const responder& to) {
-  auto memory = std::make_shared<stream_memory>(to.memory(), what->method->resumed_by.has_value());
+  auto memory = std::make_shared<stream_memory>(to.memory(), what->method->resume_fields.has_value());
   auto started = promised<response_stream_writer::stream>([&](auto told) {
     node_.calls.on_behalf_of(what->principal)
         .start_stream(*what->method, what->params.asReader(), memory->admission())
-        .on(whom)
+        .to_node(whom)
         .then(std::move(told));
   });
   return started.then([this, what, form, to, memory = std::move(memory)](

@@ -1,4 +1,4 @@
-// Enforces `gateway.header_max` on the bytes of a request head before KJ parses them. Sans-IO.
+// Enforces `gateway.max_header_bytes` on the bytes of a request head before KJ parses them. Sans-IO.
 //
 // KJ's parser needs far more memory than the head has bytes. It keeps an entry for every line. It also joins
 // the values of a repeated header that is in its table, and keeps every intermediate copy. So a head counts

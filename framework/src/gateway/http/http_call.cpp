@@ -52,16 +52,16 @@ kj::Promise<reading> read_all(kj::AsyncInputStream& from, std::string& into, std
 }
 
 kj::Promise<reading> too_slow(const options& config, kj::Timer& timer) {
-  return timer.afterDelay(to_kj(config.body_within)).then([] { return reading::too_slow; });
+  return timer.afterDelay(to_kj(config.body_timeout)).then([] { return reading::too_slow; });
 }
 
-/// Reads a request body of up to `gateway.body_max` bytes. A large body waits for memory for its whole
+/// Reads a request body of up to `gateway.max_body_bytes` bytes. A large body waits for memory for its whole
 /// length, so that half-read bodies cannot block each other. It does so only after its first part has
 /// arrived, so that merely declaring a length reserves nothing.
 kj::Promise<reading> read_whole(kj::AsyncInputStream& body, std::string& text, reservation& memory,
                                 const options& config, kj::Timer& timer) {
-  const std::size_t length = body.tryGetLength().orDefault(config.body_max);
-  if (length > config.body_max) return reading::too_long;
+  const std::size_t length = body.tryGetLength().orDefault(config.max_body_bytes);
+  if (length > config.max_body_bytes) return reading::too_long;
   if (body.tryGetLength() != nullptr && length <= memory_budget::small_bytes) {
     text.resize(length);
     return body.read(text.data(), text.size(), text.size())
@@ -77,7 +77,7 @@ kj::Promise<reading> read_whole(kj::AsyncInputStream& body, std::string& text, r
       .exclusiveJoin(too_slow(config, timer))
       .then([&, length, read_rest](reading outcome) -> kj::Promise<reading> {
         if (outcome != reading::too_long || text.size() > length) return outcome;
-        return wait_for_memory(memory, length, timer, config.body_within).then([read_rest](bool granted) {
+        return wait_for_memory(memory, length, timer, config.body_timeout).then([read_rest](bool granted) {
           return read_rest(granted);
         });
       });
@@ -99,7 +99,7 @@ kj::Promise<void> http_call::admit(interface_ptr of) {
 }
 
 kj::Promise<void> http_call::answer() {
-  if (method_->sent) return upload();
+  if (method_->param_item_type) return upload();
   return read_body().then([this](const std::optional<reply>& problem) -> kj::Promise<void> {
     if (problem) return to_.say(*problem);
     auto message = std::make_shared<params_message>();
@@ -107,7 +107,8 @@ kj::Promise<void> http_call::answer() {
     const auto filled = fill(params);
     std::string().swap(text_);
     if (!filled) return to_.say(refusal(filled.error()));
-    return method_->item ? stream(params.asReader()) : call(std::move(message), params.asReader());
+    return method_->result_item_type ? stream(params.asReader())
+                                     : call(std::move(message), params.asReader());
   });
 }
 
@@ -115,11 +116,11 @@ std::optional<reply> http_call::choose_method() {
   method_ = interface_->find(asked_.method);
   if (method_ == nullptr) {
     std::vector<std::string_view> names;
-    for (const auto& each : interface_->methods()) names.emplace_back(each.facts.name);
+    for (const auto& each : interface_->methods()) names.emplace_back(each.info.name);
     return refusal(error{code::not_found, asked_.service + " has no method '" + asked_.method + "'" +
                                               did_you_mean(asked_.method, names)});
   }
-  if (asked_.by == request::verb::get && method_->facts.traits.safety != rpc::safety::read_only)
+  if (asked_.by == request::verb::get && method_->info.traits.idempotency != rpc::idempotency::read_only)
     return refusal(405, {code::failed_precondition, asked_.service + "." + asked_.method +
                                                         " may change something, so it is called by POST"});
   return check_body();
@@ -127,18 +128,22 @@ std::optional<reply> http_call::choose_method() {
 
 std::optional<reply> http_call::check_body() const {
   const auto name = asked_.service + "." + asked_.method;
-  if (method_->sent && method_->item)
+  if (method_->param_item_type && method_->result_item_type)
     return refusal(
         error{code::unimplemented, name + " has streams both ways, which HTTP does not bring here"});
   using form = request::body_form;
-  const auto wanted = !method_->sent ? form::json : method_->sent->isData() ? form::bytes : form::lines;
+  const auto wanted = !method_->param_item_type            ? form::json
+                      : method_->param_item_type->isData() ? form::bytes
+                                                           : form::lines;
   // A GET has none.
-  if (asked_.by == request::verb::get ? !method_->sent : asked_.body == wanted) return std::nullopt;
+  if (asked_.by == request::verb::get ? !method_->param_item_type : asked_.body == wanted)
+    return std::nullopt;
   constexpr std::array types = {"application/json", "application/octet-stream", "application/x-ndjson"};
-  return refusal(415, {code::invalid_argument,
-                       name + (method_->sent ? " takes a stream: POST it" : " takes JSON: POST it") +
-                           " with the header Content-Type: " + types[static_cast<std::size_t>(wanted)] +
-                           (method_->sent ? ", and other parameters as ?message=JSON" : "")});
+  return refusal(415,
+                 {code::invalid_argument,
+                  name + (method_->param_item_type ? " takes a stream: POST it" : " takes JSON: POST it") +
+                      " with the header Content-Type: " + types[static_cast<std::size_t>(wanted)] +
+                      (method_->param_item_type ? ", and other parameters as ?message=JSON" : "")});
 }
 
 kj::Promise<std::optional<reply>> http_call::read_body() {
@@ -149,19 +154,19 @@ kj::Promise<std::optional<reply>> http_call::read_body() {
   if (!asked_.message.empty())
     return std::optional(
         refusal(error{code::invalid_argument, "the parameters of this POST are its body, not ?message="}));
-  const auto within = in_.how.body_within;
-  const auto length = body_.tryGetLength().orDefault(in_.how.body_max);
+  const auto within = in_.how.body_timeout;
+  const auto length = body_.tryGetLength().orDefault(in_.how.max_body_bytes);
   return read_whole(body_, text_, *memory_, in_.how, in_.timer)
       .then([this, within, length](reading how) -> std::optional<reply> {
         if (how == reading::no_memory) return refusal(buffers_full(length, "the call was not executed"));
         if (how == reading::too_long)
           return refusal(413, {code::resource_exhausted, "the request has more than " +
-                                                             std::to_string(in_.how.body_max) +
-                                                             " bytes (gateway.body_max)"});
+                                                             std::to_string(in_.how.max_body_bytes) +
+                                                             " bytes (gateway.max_body_bytes)"});
         if (how == reading::too_slow)
           return refusal(
-              408, {code::deadline_exceeded,
-                    "the request has not come within " + format_duration(within) + " (gateway.body_within)"});
+              408, {code::deadline_exceeded, "the request has not come within " + format_duration(within) +
+                                                 " (gateway.body_timeout)"});
         return std::nullopt;
       });
 }
@@ -169,21 +174,21 @@ kj::Promise<std::optional<reply>> http_call::read_body() {
 result<void> http_call::fill(capnp::DynamicStruct::Builder params) const {
   if (auto filled = reflection::fill_params(*method_, text_.empty() ? "{}" : text_, params); !filled)
     return filled;
-  if (asked_.last_event.empty() || !method_->resumed_by) return {};
-  const std::string after(method_->resumed_by->first.getProto().getName().cStr());
+  if (asked_.last_event.empty() || !method_->resume_fields) return {};
+  const std::string after(method_->resume_fields->first.getProto().getName().cStr());
   return reflection::fill_params(*method_, json_object().add(after, asked_.last_event).text(), params);
 }
 
 duration http_call::timeout() const {
-  return asked_.timeout > duration::zero() ? std::min(asked_.timeout, in_.how.timeout_max)
-                                           : method_->facts.traits.timeout;
+  return asked_.timeout > duration::zero() ? std::min(asked_.timeout, in_.how.max_timeout)
+                                           : method_->info.traits.timeout;
 }
 
 template <class Call>
 Call http_call::prepared(Call made) const {
-  if (asked_.timeout > duration::zero()) made = std::move(made).within(timeout());
-  if (asked_.trace) made = std::move(made).traced(asked_.trace);
-  for (const auto& [key, value] : asked_.metadata) made = std::move(made).with(key, value);
+  if (asked_.timeout > duration::zero()) made = std::move(made).timeout(timeout());
+  if (asked_.trace) made = std::move(made).parent_trace(asked_.trace);
+  for (const auto& [key, value] : asked_.metadata) made = std::move(made).metadata(key, value);
   return made;
 }
 
@@ -192,7 +197,7 @@ kj::Promise<void> http_call::call(std::shared_ptr<const void> message, capnp::Dy
     return prepared(calls_.start(*method_, params));
   };
   unary_.emplace(
-      buffered_call::request{std::move(build), bytes_of(params), method_->facts.traits.safety, timeout()},
+      buffered_call::request{std::move(build), bytes_of(params), method_->info.traits.idempotency, timeout()},
       memory_, in_.timer);
   return respond(unary_->run());
 }
@@ -247,7 +252,7 @@ kj::Promise<void> http_call::stream(capnp::DynamicStruct::Reader params) {
   if (const auto full = in_.unanswered.stream_refusal(client_.address, bytes)) return to_.say(refusal(*full));
   if (!stream_params_.try_resize(bytes))
     return to_.say(refusal(buffers_full(bytes, "the call was not executed")));
-  auto memory = std::make_shared<stream_memory>(memory_, method_->resumed_by.has_value());
+  auto memory = std::make_shared<stream_memory>(memory_, method_->resume_fields.has_value());
   auto unsent = prepared(calls_.start_stream(*method_, params, memory->admission()));
   auto started = cancellable_call(std::move(unsent).limit_memory(memory->partial_admission()),
                                   [weak = std::weak_ptr(memory)](response_stream_writer::stream items) {

@@ -96,7 +96,7 @@ class http_connection final : public buffered_stream, public kj::HttpService {
     const auto body =
         refusal(431, {code::resource_exhausted,
                       "the request line and headers exceed " + std::to_string(scanner_.bytes_max()) +
-                          " bytes (gateway.header_max); send fewer or shorter headers"})
+                          " bytes (gateway.max_header_bytes); send fewer or shorter headers"})
             .body;
     auto response = kj::str(
         "HTTP/1.1 431 Request Header Fields Too Large\r\nConnection: close\r\n"
@@ -121,9 +121,9 @@ kj::Own<kj::HttpService> service_of(kj::AsyncIoStream& connection) {
   return {&kj::downcast<http_connection>(connection), kj::NullDisposer::instance};
 }
 
-kj::HttpServerSettings settings_of(http_service& service, duration header_within) {
+kj::HttpServerSettings settings_of(http_service& service, duration header_timeout) {
   kj::HttpServerSettings made;
-  made.headerTimeout = to_micros(header_within) * kj::MICROSECONDS;
+  made.headerTimeout = to_micros(header_timeout) * kj::MICROSECONDS;
   made.errorHandler = service;
   made.callbacks = service;
   return made;
@@ -134,9 +134,9 @@ kj::HttpServerSettings settings_of(http_service& service, duration header_within
 http_protocol::http_protocol(kj::Timer& timer, const kj::HttpHeaderTable& table, const options& config,
                              kj::Own<http_service> service)
     : timer_(timer),
-      scanner_(table, config.header_max),
+      scanner_(table, config.max_header_bytes),
       service_(kj::mv(service)),
-      server_(timer, table, &service_of, settings_of(*service_, config.header_within)) {}
+      server_(timer, table, &service_of, settings_of(*service_, config.header_timeout)) {}
 
 kj::Promise<void> http_protocol::serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
                                        const std::string& certified) {

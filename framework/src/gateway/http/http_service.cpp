@@ -31,14 +31,15 @@ error error_of(const kj::Exception& failure) {
   if (description.find("bad_alloc") != std::string_view::npos)
     return {code::resource_exhausted,
             "the gateway ran out of memory, and the call may have been executed; give the process more "
-            "memory or lower gateway.buffer_max"};
+            "memory or lower gateway.max_buffer_bytes"};
   return {code::internal, "the request failed at the gateway: " + wire::reason_of(failure)};
 }
 
 }  // namespace
 
 bool http_service::allows(std::string_view origin) const {
-  return std::find(in_.how.origins.begin(), in_.how.origins.end(), origin) != in_.how.origins.end();
+  return std::find(in_.how.cors_origins.begin(), in_.how.cors_origins.end(), origin) !=
+         in_.how.cors_origins.end();
 }
 
 responder http_service::answering(Response& to, const kj::HttpHeaders& headers,
@@ -53,7 +54,7 @@ result<std::string> http_service::authenticate(const kj::HttpHeaders& headers, c
       !presented.certified.empty() && !origin.empty() && !allows(origin) &&
       origin != "https://" + std::string(header(headers, kj::HttpHeaderId::HOST)))
     return error{code::permission_denied,
-                 "pages of " + std::string(origin) + " may not call: see gateway.origins"};
+                 "pages of " + std::string(origin) + " may not call: see gateway.cors_origins"};
   return in_.authenticator.authenticate(presented);
 }
 
@@ -61,9 +62,10 @@ std::optional<reply> http_service::refusal_of(const kj::HttpHeaders& headers) co
   // Whom TLS has brought here by another name knows that.
   if (what_ == route_set::monitoring || !in_.how.certificate.empty()) return std::nullopt;
   const std::string host(header(headers, kj::HttpHeaderId::HOST));
-  if (is_own_host(host, in_.how.hosts)) return std::nullopt;
-  return refusal(421, {code::permission_denied, "this gateway is not called '" + host +
-                                                    "': name the host in gateway.hosts if it should be"});
+  if (is_own_host(host, in_.how.allowed_hosts)) return std::nullopt;
+  return refusal(421,
+                 {code::permission_denied, "this gateway is not called '" + host +
+                                               "': name the host in gateway.allowed_hosts if it should be"});
 }
 
 kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
@@ -127,7 +129,7 @@ kj::Promise<void> http_service::handleApplicationError(kj::Exception what, kj::M
   // Of an answer that has begun, or of somebody who has gone, there is nothing to say.
   if (what.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
   const auto failure = error_of(what);
-  if (failure.code != code::unavailable) in_.log_throttled(printable_entry(failure.text));
+  if (failure.code != code::unavailable) in_.log_throttled(printable_entry(failure.message));
   KJ_IF_MAYBE (there, to) return responder(*there, table_, names_, "", nullptr).say(refusal(failure));
   return kj::READY_NOW;
 }

@@ -103,10 +103,10 @@ json content(const char* type, json schema) { return {{type, {{"schema", std::mo
 
 json answers_of(const reflection::method_view& method, schemas& known) {
   json answer = {{"description", "The results"}};
-  if (method.item) {
+  if (method.result_item_type) {
     answer["description"] = "The items, one after the other";
-    answer["content"] = content("application/x-ndjson", known.of(*method.item));
-    answer["content"].update(content("text/event-stream", known.of(*method.item)));
+    answer["content"] = content("application/x-ndjson", known.of(*method.result_item_type));
+    answer["content"].update(content("text/event-stream", known.of(*method.result_item_type)));
   } else {
     answer["content"] = content("application/json", known.of(method.results));
   }
@@ -116,16 +116,16 @@ json answers_of(const reflection::method_view& method, schemas& known) {
 }
 
 json operations_of(const reflection::method_view& method, schemas& known) {
-  const auto id = method.facts.service + "." + method.facts.name;
-  json tags = json::array({method.facts.service});
+  const auto id = method.info.service + "." + method.info.name;
+  json tags = json::array({method.info.service});
   json post = {{"operationId", id}, {"tags", tags}};
-  post["x-ordinal"] = method.facts.ordinal;  // as troupe.Admin names it
-  post["x-interface-id"] = std::to_string(method.facts.interface_id);
+  post["x-ordinal"] = method.info.ordinal;  // as troupe.Admin names it
+  post["x-interface-id"] = std::to_string(method.info.interface_id);
   post["requestBody"] = {{"required", true},
                          {"content", content("application/json", known.of(method.params))}};
   post["responses"] = answers_of(method, known);
   json all = {{"post", std::move(post)}};
-  if (method.facts.traits.safety != rpc::safety::read_only) return all;
+  if (method.info.traits.idempotency != rpc::idempotency::read_only) return all;
   json message = {{"name", "message"}, {"in", "query"}};
   message["content"] = content("application/json", known.of(method.params));
   all["get"] = {{"operationId", id + ".get"},
@@ -142,8 +142,8 @@ std::string openapi_of(const std::vector<interface_ptr>& services) {
   json paths = json::object();
   for (const auto& service : services)
     for (const auto& method : service->methods())
-      if (!method.sent)
-        paths["/" + service->service() + "/" + method.facts.name] = operations_of(method, known);
+      if (!method.param_item_type)
+        paths["/" + service->service() + "/" + method.info.name] = operations_of(method, known);
   json types = std::move(known).described();
   types["Error"] = {{"type", "object"},
                     {"properties",

@@ -14,18 +14,18 @@ namespace troupe::gateway {
 namespace {
 
 json_object error_json(const error& failure) {
-  return json_object().add("code", connect_name(failure.code)).add("message", failure.text);
+  return json_object().add("code", connect_name(failure.code)).add("message", failure.message);
 }
 
 std::string attempts_detail_json(const call_error& failure) {
   std::vector<std::string> attempts;
   for (const auto& attempt : failure.attempts) {
     json_object entry;
-    entry.add("node", attempt.node).add_json("tookMicros", std::to_string(to_micros(attempt.took)));
+    entry.add("node", attempt.node).add_json("elapsedMicros", std::to_string(to_micros(attempt.elapsed)));
     attempts.push_back(entry.add("outcome", attempt.outcome).text());
   }
   json_object debug;
-  debug.add("call", failure.call).add("target", failure.target).add_json("attempts", json_array(attempts));
+  debug.add("call", failure.call_id).add("target", failure.target).add_json("attempts", json_array(attempts));
   debug.add_json("mayHaveExecuted", failure.may_have_executed ? "true" : "false");
   if (!failure.hint.empty()) debug.add("hint", failure.hint);
   // Connect clients decode `value` as a Protocol Buffers message. `debug` is for people.

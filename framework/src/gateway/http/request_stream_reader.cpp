@@ -14,7 +14,7 @@
 namespace troupe::gateway {
 
 kj::Promise<reply> request_stream_reader::run() {
-  const auto within = how_.body_within;
+  const auto within = how_.body_timeout;
   auto too_late = timer_.afterDelay(to_micros(within) * kj::MICROSECONDS).then([] {
     return std::optional<std::size_t>();
   });
@@ -25,7 +25,7 @@ kj::Promise<reply> request_stream_reader::run() {
         if (got) return take(*got);
         return refusal(408,
                        {code::deadline_exceeded, "nothing more of the body has come for " +
-                                                     format_duration(within) + " (gateway.body_within)"});
+                                                     format_duration(within) + " (gateway.body_timeout)"});
       });
 }
 
@@ -58,16 +58,17 @@ kj::Promise<reply> request_stream_reader::send_lines() {
   do {
     const auto end = lines_.find('\n', sent_);
     if (end == std::string::npos) {
-      if (lines_.size() - sent_ <= how_.body_max) return run();
-      return refusal(413, {code::resource_exhausted, "a line has more than " + std::to_string(how_.body_max) +
-                                                         " bytes (gateway.body_max)"});
+      if (lines_.size() - sent_ <= how_.max_body_bytes) return run();
+      return refusal(
+          413, {code::resource_exhausted, "a line has more than " + std::to_string(how_.max_body_bytes) +
+                                              " bytes (gateway.max_body_bytes)"});
     }
     line = std::string_view(lines_).substr(sent_, end - sent_);
     sent_ = end + 1;
   } while (line.find_first_not_of(" \t\r") == std::string_view::npos);
   const auto message = std::make_shared<capnp::MallocMessageBuilder>();
   const auto item = message->getRoot<capnp::AnyPointer>();
-  if (const auto filled = reflection::fill_item(line, *what_.sent, item); !filled)
+  if (const auto filled = reflection::fill_item(line, *what_.param_item_type, item); !filled)
     return refusal(filled.error());
   item_bytes_ = item.targetSize().wordCount * sizeof(capnp::word);
   if (auto failure = charge()) return *std::move(failure);

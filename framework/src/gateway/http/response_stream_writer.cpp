@@ -44,13 +44,13 @@ std::string position_of(const capnp::DynamicValue::Reader& field) {
 }  // namespace
 
 result<std::string> response_stream_writer::item_text(capnp::AnyPointer::Reader item) const {
-  auto json = reflection::to_json_line(item, *what_.item, json_bytes_max);
+  auto json = reflection::to_json_line(item, *what_.result_item_type, json_bytes_max);
   if (!json) return json.error();
   if (form_ == request::stream_form::lines) return *std::move(json) + "\n";
   std::string id;
-  if (what_.resumed_by) {
-    const auto fields = item.getAs<capnp::DynamicStruct>(what_.item->asStruct());
-    if (const auto position = position_of(fields.get(what_.resumed_by->second)); !position.empty())
+  if (what_.resume_fields) {
+    const auto fields = item.getAs<capnp::DynamicStruct>(what_.result_item_type->asStruct());
+    if (const auto position = position_of(fields.get(what_.resume_fields->second)); !position.empty())
       id = "id: " + position + "\n";
   }
   return enclose(id + "data: ", *std::move(json), "\n\n");
@@ -132,7 +132,7 @@ kj::Promise<void> response_stream_writer::write_next() {
       return written;
     }
   } catch (const call_failed& broke) {
-    return fail(refusal(broke.problem()));
+    return fail(refusal(broke.error()));
   }
   if (form_ == request::stream_form::events) return write(event("end", "{}"));
   return kj::READY_NOW;

@@ -32,7 +32,7 @@ using wire::text_of;
 using wire::view_of;
 
 constexpr std::size_t packet_bytes_limit = 64 << 10;
-constexpr int nesting_max = 8;  // packet, updates, update, document, services, service, name
+constexpr int max_nesting_depth = 8;  // packet, updates, update, document, services, service, name
 /// No update is smaller on the wire, so a list that claims more of them than fit is a lie.
 constexpr std::size_t update_bytes_min = 88;
 constexpr std::size_t digest_bytes = 40;
@@ -78,18 +78,18 @@ void write(idl::Update::Builder to, const membership::update& what) {
   to.setState(static_cast<idl::State>(what.state));
   to.setMode(static_cast<idl::Mode>(what.mode));
   to.setWorkerLag(what.worker_lag);
-  to.setAccuserHealth(what.accuser_health);
-  to.setPort(what.who->address.port);
-  to.setAddressHigh(half(what.who->address, 0));
-  to.setAddressLow(half(what.who->address, 8));
-  to.setAccuser(what.accuser.value);
+  to.setReporterHealth(what.reporter_health);
+  to.setPort(what.attributes->address.port);
+  to.setAddressHigh(half(what.attributes->address, 0));
+  to.setAddressLow(half(what.attributes->address, 8));
+  to.setReporter(what.reporter.value);
   to.setRegistrationVersion(what.registration_version);
-  to.setName(reader_of(what.who->name));
-  if (const auto& lossy = what.who->lossy; !lossy.empty()) {
-    auto list = to.initLossy(static_cast<unsigned>(lossy.size()));
+  to.setName(reader_of(what.attributes->name));
+  if (const auto& lossy = what.attributes->lossy_peers; !lossy.empty()) {
+    auto list = to.initLossyPeers(static_cast<unsigned>(lossy.size()));
     for (unsigned i = 0; i < list.size(); ++i) list.set(i, lossy[i].value);
   }
-  if (what.document) write(to.initDocument(), *what.document);
+  if (what.registration) write(to.initRegistration(), *what.registration);
 }
 
 std::size_t sum_of_bounds(const std::vector<membership::update>& updates) {
@@ -115,7 +115,7 @@ result<membership::registration> read_registration(idl::Registration::Reader fro
   if (!is_zone(view_of(from.getZone()))) return bad("a zone is not of A-Z a-z 0-9 . _ - and /");
   document.zone = text_of(from.getZone());
   const auto services = from.getServices();
-  if (services.size() > membership::services_max)
+  if (services.size() > membership::max_services)
     return bad("a registration lists " + std::to_string(services.size()) + " services");
   document.services.reserve(services.size());
   for (const auto service : services) {
@@ -125,13 +125,13 @@ result<membership::registration> read_registration(idl::Registration::Reader fro
     document.services.back().stuck = service.getStuck();
     for (const auto bound : service.getMethods()) document.services.back().methods.bounds.push_back(bound);
   }
-  if (!membership::is_sensible(document))
+  if (!membership::is_within_limits(document))
     return bad("a registration has an empty name, a weight out of bounds or methods out of order");
   return document;
 }
 
 result<std::vector<node_id>> read_lossy(capnp::List<std::uint64_t>::Reader from) {
-  if (from.size() > membership::lossy_max)
+  if (from.size() > membership::max_lossy_peers)
     return bad("a node lists " + std::to_string(from.size()) + " peers that packets are lost to");
   std::vector<node_id> all;
   for (const auto node : from) all.push_back({node});
@@ -149,22 +149,22 @@ result<membership::update> read_update(idl::Update::Reader from) {
   what.state = static_cast<membership::state>(from.getState());
   what.mode = static_cast<membership::mode>(from.getMode());
   what.worker_lag = from.getWorkerLag();
-  what.accuser_health = from.getAccuserHealth();
-  if (what.worker_lag > membership::worker_lag_max) return bad("an update with an unknown lag of workers");
-  what.accuser = {from.getAccuser()};
+  what.reporter_health = from.getReporterHealth();
+  if (what.worker_lag > membership::max_worker_lag) return bad("an update with an unknown lag of workers");
+  what.reporter = {from.getReporter()};
   what.registration_version = from.getRegistrationVersion();
   auto name = read_name(from.getName(), node_name_bytes_max, "a node's name");
   if (!name) return name.error();
   if (!what.subject.node || !what.subject.epoch || name->empty()) return bad("an update about nobody");
-  auto lossy = read_lossy(from.getLossy());
+  auto lossy = read_lossy(from.getLossyPeers());
   if (!lossy) return lossy.error();
-  what.who = membership::make_attributes(
+  what.attributes = membership::make_attributes(
       std::move(*name), make_endpoint(from.getAddressHigh(), from.getAddressLow(), from.getPort()),
       std::move(*lossy));
-  if (!from.hasDocument()) return what;
-  auto document = read_registration(from.getDocument());
+  if (!from.hasRegistration()) return what;
+  auto document = read_registration(from.getRegistration());
   if (!document) return document.error();
-  what.document = std::make_shared<const membership::registration>(std::move(*document));
+  what.registration = std::make_shared<const membership::registration>(std::move(*document));
   return what;
 }
 
@@ -279,11 +279,11 @@ result<sync_message> read(idl::Sync::Reader from, std::size_t bytes, std::uint64
   const auto wants = from.getWants();
   if (auto fine = check_room(wants, want_bytes, bytes); !fine) return fine.error();
   for (const auto want : wants) what.wants.push_back({{want.getNode()}, want.getRegistrationVersion()});
-  const auto others = from.getOthers();
+  const auto others = from.getAlternatives();
   if (auto fine = check_room(others, address_bytes, bytes); !fine) return fine.error();
   for (const auto other : others)
     what.others.push_back(make_endpoint(other.getHigh(), other.getLow(), other.getPort()));
-  if (auto fine = read_updates(from.getFacts(), bytes, what.facts); !fine) return fine.error();
+  if (auto fine = read_updates(from.getUpdates(), bytes, what.facts); !fine) return fine.error();
   return what;
 }
 
@@ -300,7 +300,7 @@ result<Value> decode(std::span<const std::byte> bytes, std::size_t bytes_max, st
   std::memcpy(words.begin(), bytes.data(), bytes.size());
   capnp::ReaderOptions limits;
   limits.traversalLimitInWords = 2 * words.size() + 64;  // an honest reading visits everything about once
-  limits.nestingLimit = nesting_max;
+  limits.nestingLimit = max_nesting_depth;
   std::optional<result<Value>> outcome;
   const auto read_whole = catching_kj(what, [&] {
     capnp::FlatArrayMessageReader message(words, limits);
@@ -381,11 +381,11 @@ std::vector<std::byte> encode(const sync_message& what, std::uint64_t cluster) {
         list[i].setRegistrationVersion(entry.version);
       });
   each(
-      what.facts, [&](unsigned n) { return to.initFacts(n); }, put);
+      what.facts, [&](unsigned n) { return to.initUpdates(n); }, put);
   each(
       what.tombstones, [&](unsigned n) { return to.initTombstones(n); }, put);
   each(
-      what.others, [&](unsigned n) { return to.initOthers(n); },
+      what.others, [&](unsigned n) { return to.initAlternatives(n); },
       [](auto& list, unsigned i, const endpoint& entry) {
         list[i].setHigh(half(entry, 0));
         list[i].setLow(half(entry, 8));

@@ -44,19 +44,21 @@ struct actions {
 /// Since the core began. The part that a line is about counts it.
 struct counters {
   std::uint64_t pings = 0, acks = 0, indirect = 0, suspicions = 0, refutations = 0, deaths = 0;
-  std::uint64_t dropped_members = 0;        // beyond options::members_max
+  std::uint64_t dropped_members = 0;        // beyond options::max_members
   std::uint64_t ignored_packets = 0;        // for somebody else, or without sense
   std::uint64_t ignored_updates = 0;        // beyond their bounds
   std::uint64_t stalls = 0;                 // this node was not running for longer than a probe may take
   std::uint64_t syncs = 0, sync_bytes = 0;  // brought to their end; bytes told in all, at most
-  std::uint64_t refused_syncs = 0, broken_syncs = 0;   // sent elsewhere, being busy; ended by a bad message
-  std::uint64_t stream_pings = 0, stream_rescues = 0;  // asked for; of them answered, where no packet was
-  std::uint64_t limited_accusations = 0;               // beyond options::accusations_max, without effect
-  std::uint64_t doubted_accusations = 0;               // of accusers beyond options::trusted_health_max
-  std::uint64_t dropped_news = 0;                      // beyond news_max in gossiper.cpp
-  std::uint64_t dropped_relays = 0;                    // pings in others' places, beyond what may be open
-  std::uint64_t isolations = 0;                        // times this node took itself for isolated
-  std::uint64_t postponed_verdicts = 0;                // due while it could not trust itself
+  /// Sent elsewhere, being busy; ended by a bad message.
+  std::uint64_t rejected_syncs = 0, malformed_syncs = 0;
+  /// Asked for; of them answered, where no packet was.
+  std::uint64_t tcp_fallback_pings = 0, tcp_fallback_acks = 0;
+  std::uint64_t suspicions_rate_limited = 0;  // beyond options::max_suspicions_per_reporter, without effect
+  std::uint64_t suspicions_untrusted = 0;     // of accusers beyond options::max_reporter_health_multiplier
+  std::uint64_t dropped_broadcasts = 0;       // beyond news_max in gossiper.cpp
+  std::uint64_t dropped_indirect_pings = 0;   // pings in others' places, beyond what may be open
+  std::uint64_t isolations = 0;               // times this node took itself for isolated
+  std::uint64_t deferred_deaths = 0;          // due while it could not trust itself
 };
 
 }  // namespace troupe::membership

@@ -29,15 +29,15 @@ constexpr int handicap_of(urgency how_urgent) {
 }  // namespace
 
 void dissemination::announce(update what, urgency how_urgent, int budget) {
-  if (what.document && size_bound(what) > update_bytes_max_) what.document.reset();
+  if (what.registration && size_bound(what) > update_bytes_max_) what.registration.reset();
   const node_id subject = what.subject.node;
   if (const auto found = entries_.find(subject); found != entries_.end()) {
     how_urgent = std::min(how_urgent, found->second.position.how_urgent);
     // The replaced one may have carried a document that has not reached everybody.
     auto& before = found->second.what;
-    if (!what.document && before.document && before.subject == what.subject && what.state == state::alive &&
-        before.registration_version == what.registration_version)
-      what.document = std::move(before.document);
+    if (!what.registration && before.registration && before.subject == what.subject &&
+        what.state == state::alive && before.registration_version == what.registration_version)
+      what.registration = std::move(before.registration);
   }
   forget(subject);
   const rank position{handicap_of(how_urgent), how_urgent, next_age_--, subject};

@@ -23,7 +23,7 @@ void event_batch::release(const options& settings, const open_suspicions& doubts
                           std::vector<event>& into) {
   if (waiting_.empty() || !alarms_.due(alarm::release, now)) return;
   if (settings.event_interval > 0s && doubts.has_shared() && holds_only_deaths()) {
-    if (deaths_until_ == never) deaths_until_ = now + settings.verdict_wait;
+    if (deaths_until_ == never) deaths_until_ = now + settings.death_batch_window;
     alarms_.set(alarm::release, std::min(now + settings.event_interval, deaths_until_));
     if (now < deaths_until_) return;
   }

@@ -2,8 +2,8 @@
 //
 // Who is there, and what it serves, leaves at once: whoever sees a member may call it, and the router must
 // not be the last to know. Bad news leaves together: the first at once, what follows within
-// options::event_interval in one batch. Deaths alone wait, for at most options::verdict_wait, while others
-// are about to follow: ten crashes are one change to the router or two, not ten.
+// options::event_interval in one batch. Deaths alone wait, for at most options::death_batch_window, while
+// others are about to follow: ten crashes are one change to the router or two, not ten.
 #pragma once
 
 #include <cstdint>

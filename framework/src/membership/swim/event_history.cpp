@@ -6,9 +6,9 @@
 namespace troupe::membership {
 
 void event_history::note(const membership::event& what, std::string accuser, time_point now) {
-  const auto services = what.subject.document.services.size();
+  const auto services = what.subject.registration.services.size();
   past_event fresh{++last_, now, what.kind, what.subject, services, std::move(accuser)};
-  fresh.subject.document.services.clear();
+  fresh.subject.registration.services.clear();
   if (kept_.size() == events_max) kept_.pop_front();
   kept_.push_back(std::move(fresh));
 }

@@ -14,7 +14,7 @@ constexpr int certain_for_periods = 3;
 }  // namespace
 
 trust failure_detector::trust_of(const accusation& by, const options& settings) {
-  return by.health <= settings.trusted_health_max ? trust::full : trust::doubtful;
+  return by.health <= settings.max_reporter_health_multiplier ? trust::full : trust::doubtful;
 }
 
 bool failure_detector::suspects_many(const swim_context& at) const {
@@ -32,12 +32,12 @@ known_node& failure_detector::enter(known_node& subject, state next, const accus
                                at.now));
   if (is_live(next) == is_live(before)) return moved;
   if (is_live(next)) {
-    at.take_losses(node, {}, moved.who->lossy);
+    at.take_losses(node, {}, moved.who->lossy_peers);
     return moved;
   }
   at.departed.note(node, next, at.now);
   at.reached.forget(node);
-  at.take_losses(node, moved.who->lossy, {});
+  at.take_losses(node, moved.who->lossy_peers, {});
   return moved;
 }
 
@@ -67,7 +67,7 @@ void failure_detector::confirm(known_node& known, const accusation& by, const up
   TROUPE_INVARIANT(open_.find(who) != nullptr);
   if (!by.accuser) return;
   const auto word = trust_of(by, at.settings);
-  if (word == trust::doubtful) ++at.counted.doubted_accusations;
+  if (word == trust::doubtful) ++at.counted.suspicions_untrusted;
   const bool lone = open_.find(who)->is_lone();
   const bool shortened = open_.confirm(who, by.accuser, word, at.now);
   // The second accuser is worth passing on, however unwell: without it nobody buries the suspect.
@@ -79,9 +79,9 @@ void failure_detector::confirm(known_node& known, const accusation& by, const up
 }
 
 /// Whom this node suspects now hears of it before it is buried; the others need not, for they call the roll
-/// themselves, and it is more than options::accusations_max lets one say. An isolated node has the call alone
-/// to go by. Any other knows of those who are gone from others, too; whom nobody suspects it may reach
-/// through helpers.
+/// themselves, and it is more than options::max_suspicions_per_reporter lets one say. An isolated node has
+/// the call alone to go by. Any other knows of those who are gone from others, too; whom nobody suspects it
+/// may reach through helpers.
 void failure_detector::take_for_gone(const std::vector<identity>& silent, bool knows_nothing_else,
                                      const swim_context& at) {
   for (const auto who : silent) {
@@ -113,11 +113,11 @@ bool failure_detector::wants_two_words(const swim_context& at) {
 bool failure_detector::may_bury(const suspicion& doubt, const isolation& cut_off, const swim_context& at) {
   if (cut_off.holds())
     return doubt.last_accused(at.table.self_id()) >= cut_off.since() ||
-           at.now - cut_off.since() >= at.settings.dead_kept_for;
+           at.now - cut_off.since() >= at.settings.reconnect_timeout;
   // Of many who probe it only one has missed it: that one's packets get lost, or its refutations do.
   // Once it has asked about for as long again as it waited, and was answered, there is nobody left to ask.
   const bool asked =
-      doubt.questions() * at.settings.probe_period >= bounds_of(at.settings, at.table.live()).longest &&
+      doubt.questions() * at.settings.probe_interval >= bounds_of(at.settings, at.table.live()).longest &&
       at.reached.has_reached_since(doubt.started());
   return !(wants_two_words(at) && doubt.is_lone() && !doubt.is_certain() && !asked) &&
          !at.reached.is_cut_off_since(doubt.started(), at.settings.isolation_percent);
@@ -145,21 +145,21 @@ failure_detector::ruling failure_detector::rule(node_id who, std::size_t& asked,
                                                 const swim_context& at) {
   const auto* contact = at.table.find_contact(who);
   // Whoever answered a call a moment ago lives, whatever the packets say; its refutation is on the way.
-  if (contact != nullptr && contact->heard > at.now - at.settings.probe_period) return ruling::wait;
+  if (contact != nullptr && contact->heard > at.now - at.settings.probe_interval) return ruling::wait;
   if (open_.is_certain(who)) {
     // This node's network must be as sound as when it called the roll.
-    if (!at.reached.has_reached_since(at.now - certain_for_periods * at.settings.probe_period)) {
+    if (!at.reached.has_reached_since(at.now - certain_for_periods * at.settings.probe_interval)) {
       open_.set_certain(who, false);
     } else if (open_.find(who)->questions() == 0) {
       // Nobody else has told the suspect: it hears of it now, if it can. After a roll call there are many,
       // asked some a period: as many as a roll call asks in one.
       const auto periods =
-          static_cast<std::size_t>(1 + at.settings.probe_period / at.settings.gossip_interval);
+          static_cast<std::size_t>(1 + at.settings.probe_interval / at.settings.gossip_interval);
       return ++asked <= pings_at_once(at) * periods ? ruling::ask : ruling::wait;
     }
   }
   if (may_bury(*open_.find(who), cut_off, at)) return ruling::bury;
-  ++at.counted.postponed_verdicts;
+  ++at.counted.deferred_deaths;
   return cut_off.holds() ? ruling::wait : ruling::ask;
 }
 
@@ -168,7 +168,7 @@ std::vector<node_id> failure_detector::tick(const isolation& cut_off, const swim
   if (next_deadline(at.settings) > at.now) return buried;
   std::size_t asked = 0;
   for (const auto who : open_.due(at.now)) {
-    const auto more = at.now - open_.find(who)->deadline() + at.settings.probe_period;
+    const auto more = at.now - open_.find(who)->deadline() + at.settings.probe_interval;
     const auto ruled = rule(who, asked, cut_off, at);
     if (ruled == ruling::bury) {
       bury(*at.table.find(who), at);

@@ -2,7 +2,7 @@
 //
 // Nobody dies by one node's word where there are others, nor by the word of a node that doubts itself
 // (isolation.hpp); a suspect is asked again before it is buried, and those who are due within
-// options::verdict_wait are buried together.
+// options::death_batch_window are buried together.
 //
 // Sources: SWIM, section 4.2 (suspicion); Lifeguard, section IV-B (how long it lasts: suspicion.hpp).
 #pragma once
@@ -26,7 +26,7 @@ struct swim_context;
 class failure_detector {
  public:
   explicit failure_detector(const options& settings)
-      : limit_(settings.accusations_max, settings.probe_period) {}
+      : limit_(settings.max_suspicions_per_reporter, settings.probe_interval) {}
 
   /// Exactly the members in state suspect.
   const open_suspicions& open() const { return open_; }
@@ -66,7 +66,9 @@ class failure_detector {
 
   /// Buries whose time is up. Gives whom.
   std::vector<node_id> tick(const isolation& cut_off, const swim_context& at);
-  time_point next_deadline(const options& settings) const { return open_.gathered(settings.verdict_wait); }
+  time_point next_deadline(const options& settings) const {
+    return open_.gathered(settings.death_batch_window);
+  }
 
  private:
   enum class ruling : std::uint8_t { wait, ask, bury };

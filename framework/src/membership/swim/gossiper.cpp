@@ -21,12 +21,12 @@ constexpr std::size_t news_max = 4096;
 int tellings_wanted(const options& settings, std::size_t live, double usual_loss) {
   const double tens = std::max(1.0, std::log10(static_cast<double>(live) + 1));
   // Of pings both ways get lost, of news only its own.
-  const double arrive = settings.adapts_to_loss ? std::sqrt(1 - usual_loss) : 1;
+  const double arrive = settings.loss_adaptive_probing ? std::sqrt(1 - usual_loss) : 1;
   return static_cast<int>(std::ceil(settings.retransmit_multiplier * tens / std::max(arrive, arrive_min)));
 }
 
 gossiper::gossiper(const options& settings, time_point now)
-    : news_(settings.packet_bytes_max - packet_overhead_bytes, news_max),
+    : news_(settings.max_packet_bytes - packet_overhead_bytes, news_max),
       pushed_(now - settings.gossip_interval) {}
 
 void gossiper::announce(update fresh, urgency how_urgent, const swim_context& at) {
@@ -44,7 +44,7 @@ bool gossiper::tell_some(const swim_context& at) {
     if (bytes_left_ < packet_overhead_bytes) break;
     const auto& peer = *at.table.find(who);
     packet gossip = at.start(packet_kind::gossip);
-    at.fill(gossip, peer.self, std::min(at.settings.packet_bytes_max, bytes_left_));
+    at.fill(gossip, peer.self, std::min(at.settings.max_packet_bytes, bytes_left_));
     if (gossip.updates.empty()) continue;
     bytes_left_ -= std::min(bytes_left_, size_bound(gossip));
     at.send(peer.who->address, std::move(gossip));
@@ -55,7 +55,7 @@ bool gossiper::tell_some(const swim_context& at) {
 
 void gossiper::push(const swim_context& at) {
   if (at.now >= renewed_at_) {
-    bytes_left_ = at.settings.gossip_bytes_max;
+    bytes_left_ = at.settings.max_gossip_bytes;
     renewed_at_ = at.now + at.settings.gossip_interval;
   }
   pushed_ = at.now;
@@ -64,7 +64,7 @@ void gossiper::push(const swim_context& at) {
   // In a storm one packet to each does not hold all of it: more go out, as far as allowed, so that the most
   // urgent goes to as many at once as it would alone.
   const auto peers = std::min(static_cast<std::size_t>(at.settings.gossip_fanout), at.table.live() - 1);
-  while (tell_some(at) && news_.bytes() > at.settings.packet_bytes_max &&
+  while (tell_some(at) && news_.bytes() > at.settings.max_packet_bytes &&
          news_.has_turn_before(static_cast<int>(peers)))
     continue;
   if (news_.empty())

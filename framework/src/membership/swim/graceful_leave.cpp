@@ -72,7 +72,7 @@ void graceful_leave::say(const swim_context& at) {
     at.fill(ping, peer.self);
     at.send(peer.who->address, std::move(ping));
   }
-  alarms_.set(alarm::repeat, std::min(at.now + at.settings.probe_timeout_max / 2, ends_));
+  alarms_.set(alarm::repeat, std::min(at.now + at.settings.max_probe_timeout / 2, ends_));
 }
 
 void graceful_leave::receive_ack(const packet& ack, const swim_context& at) {

@@ -15,13 +15,13 @@ void indirect_probes::accept(const packet& request, const endpoint& reply_to, co
     return;
   }
   if (open_.size() >= open_max) {
-    ++at.counted.dropped_relays;
+    ++at.counted.dropped_indirect_pings;
     return;
   }
   // The requester waits for the rest of its period; the nack must reach it before the end.
-  const auto patience = at.settings.probe_period - at.settings.probe_timeout_max;
+  const auto patience = at.settings.probe_interval - at.settings.max_probe_timeout;
   const auto nack_at = at.settings.nacks ? at.now + patience * 4 / 5 : never;
-  const auto ends = at.now + at.settings.probe_period;
+  const auto ends = at.now + at.settings.probe_interval;
   packet ping = at.start_ping(target);
   open_[ping.sequence] = {target, request.from, reply_to, request.sequence, nack_at, ends};
   alarms_.set_by(alarm::look, std::min(nack_at, ends));

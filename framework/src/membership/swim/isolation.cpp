@@ -9,7 +9,7 @@
 namespace troupe::membership {
 
 std::size_t pings_at_once(const swim_context& at) {
-  return at.settings.gossip_bytes_max / packet_overhead_bytes;
+  return at.settings.max_gossip_bytes / packet_overhead_bytes;
 }
 
 bool isolation::note_contact(const swim_context& at) {
@@ -28,7 +28,7 @@ void isolation::begin_roll_call(const swim_context& at) {
   for (const auto& one : at.table.everybody())
     if (is_live(one.state) && one.self.node != at.table.self_id()) everybody.push_back(one.self);
   at.random.sample(everybody, everybody.size());
-  partition_check_.begin(everybody, at.settings.probe_timeout_max, at.now);
+  partition_check_.begin(everybody, at.settings.max_probe_timeout, at.now);
 }
 
 bool isolation::count_first_answers(const swim_context& at) const {

@@ -10,7 +10,7 @@
 // unless packets get lost. Where it does not: after the time that its longest suspicion takes it accuses
 // again, marked by its bad health, which harms nobody who is well; and it buries whom another one, too, has
 // accused since. So two survivors bury the others, and one alone never does, before what
-// options::dead_kept_for says. A lone survivor loses nothing by that: it serves, the router gives up on
+// options::reconnect_timeout says. A lone survivor loses nothing by that: it serves, the router gives up on
 // silent links by itself, and the first joiners end the isolation, since they answer. Below
 // probe_history::targets_min others nothing can be told, and nobody is isolated.
 #pragma once

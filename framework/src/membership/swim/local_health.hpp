@@ -12,7 +12,7 @@ namespace troupe::membership {
 
 class local_health {
  public:
-  /// From 0, healthy, to `worst`: options::health_max.
+  /// From 0, healthy, to `worst`: options::max_local_health_multiplier.
   explicit local_health(int worst) : worst_(worst) {}
 
   /// Positive: worse.

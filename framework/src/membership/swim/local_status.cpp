@@ -7,7 +7,7 @@
 namespace troupe::membership {
 
 void local_status::set_worker_lag(int level) {
-  worker_lag_ = static_cast<std::uint8_t>(std::clamp(level, 0, int{worker_lag_max}));
+  worker_lag_ = static_cast<std::uint8_t>(std::clamp(level, 0, int{max_worker_lag}));
 }
 
 void local_status::restate(const std::vector<node_id>& lossy, const swim_context& at) {
@@ -15,13 +15,13 @@ void local_status::restate(const std::vector<node_id>& lossy, const swim_context
   auto& mine = at.table.self();
   if (!at.table.is_running()) return;
   const bool lags_as_before = mine.worker_lag == worker_lag_;
-  if (lags_as_before && mine.who->lossy == lossy) return;
+  if (lags_as_before && mine.who->lossy_peers == lossy) return;
   if (at.now < restated_ + restate_interval) {
     alarms_.set(alarm::restate, restated_ + restate_interval);
     return;
   }
   restated_ = at.now;
-  const auto before = mine.who->lossy;
+  const auto before = mine.who->lossy_peers;
   at.table.amend(mine, [&](known_node& next) {
     ++next.incarnation;
     next.worker_lag = worker_lag_;

@@ -22,7 +22,7 @@ class local_status {
   /// What is to be said first may be said at once.
   explicit local_status(time_point now) : restated_(now - restate_interval) {}
 
-  /// To be told with the next `restate`. Clamped to 0 to `worker_lag_max`.
+  /// To be told with the next `restate`. Clamped to 0 to `max_worker_lag`.
   void set_worker_lag(int level);
   /// Says what is true now, unless it has just said something else: then `next_deadline` is when to come
   /// again. `lossy` as loss_prober sees it. A node that has left says nothing.

@@ -28,14 +28,14 @@ bool loss_prober::tick(const swim_context& at) {
     judged = true;
   }
   while (meter_.next() <= at.now) {
-    const auto who = meter_.turn(at.now, at.settings.probe_period / looks_per_period);
+    const auto who = meter_.turn(at.now, at.settings.probe_interval / looks_per_period);
     const auto* peer = at.table.find(who);
     if (peer == nullptr || !is_live(peer->state)) {
       meter_.forget(who);
       continue;
     }
     packet ping = at.start_ping(peer->self);
-    pings_[ping.sequence] = {peer->self, at.now + at.settings.probe_timeout_max};
+    pings_[ping.sequence] = {peer->self, at.now + at.settings.max_probe_timeout};
     ++at.counted.pings;
     at.fill(ping, peer->self);
     at.send(peer->who->address, std::move(ping));

@@ -22,10 +22,10 @@ std::string_view to_string(event_kind value) {
   return "unknown";
 }
 
-growth growth_of(const member& at, std::string_view service) {
+interface_revision interface_revision_of(const member& at, std::string_view service) {
   constexpr std::uint64_t ordinals = 1 << 16;
   std::uint64_t end = 0, count = 0;
-  for (const auto& offered : at.document.services) {
+  for (const auto& offered : at.registration.services) {
     if (offered.name != service) continue;
     const auto& bounds = offered.methods.bounds;
     for (std::size_t i = 1; i < bounds.size(); i += 2) {

@@ -95,31 +95,31 @@ update member_table::describe(const known_node& known, carry carried) const {
   fact.state = known.state;
   fact.mode = known.mode;
   fact.worker_lag = known.worker_lag;
-  fact.who = known.who;
+  fact.attributes = known.who;
   fact.registration_version = known.document_version();
   if (const auto* by = find_accusation(known.self.node)) {
-    fact.accuser = by->accuser;
-    fact.accuser_health = by->health;
+    fact.reporter = by->accuser;
+    fact.reporter_health = by->health;
   }
-  if (carried == carry::document) fact.document = known.document;
+  if (carried == carry::document) fact.registration = known.document;
   return fact;
 }
 
 member member_table::whole(const known_node& known) const {
   member all;
-  all.self = known.self;
+  all.id = known.self;
   all.incarnation = known.incarnation;
   all.state = known.state;
   all.mode = known.mode;
   all.name = known.who->name;
   all.address = known.who->address;
-  if (known.document) all.document = *known.document;
-  all.since = known.since;
-  if (const auto* by = find_accusation(known.self.node)) all.accuser = by->accuser;
+  if (known.document) all.registration = *known.document;
+  all.state_since = known.since;
+  if (const auto* by = find_accusation(known.self.node)) all.reporter = by->accuser;
   if (const auto* measured = find_contact(known.self.node)) all.round_trip = measured->timing.smoothed();
   all.worker_lag = known.worker_lag;
   all.degraded = known.degraded;
-  all.observers = observers_of(known.self.node);
+  all.loss_reporters = observers_of(known.self.node);
   return all;
 }
 

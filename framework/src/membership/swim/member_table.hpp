@@ -45,7 +45,7 @@ sync_digest digest_of(const known_node& known);
 
 class member_table {
  public:
-  /// REQUIRES: this node, `self`, is the first to be inserted. `tombstones_max` as options::graves_max.
+  /// REQUIRES: this node, `self`, is the first to be inserted. `tombstones_max` as options::max_tombstones.
   member_table(const identity& self, std::size_t tombstones_max) : self_(self), tombstones_(tombstones_max) {}
 
   const identity& own() const { return self_; }

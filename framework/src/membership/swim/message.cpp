@@ -59,9 +59,9 @@ bool operator==(const update& one, const update& other) {
   const auto same = [](const auto& a, const auto& b) { return a == b || (a && b && *a == *b); };
   return one.subject == other.subject && one.incarnation == other.incarnation && one.state == other.state &&
          one.mode == other.mode && one.worker_lag == other.worker_lag &&
-         one.accuser_health == other.accuser_health && one.accuser == other.accuser &&
-         one.registration_version == other.registration_version && same(one.who, other.who) &&
-         same(one.document, other.document);
+         one.reporter_health == other.reporter_health && one.reporter == other.reporter &&
+         one.registration_version == other.registration_version && same(one.attributes, other.attributes) &&
+         same(one.registration, other.registration);
 }
 
 std::size_t size_bound(const registration& document) {
@@ -72,9 +72,9 @@ std::size_t size_bound(const registration& document) {
 }
 
 std::size_t size_bound(const update& what) {
-  return update_fixed + text_bytes(what.who ? what.who->name.size() : 0) +
-         (what.who ? what.who->lossy.size() * word_bytes : 0) +
-         (what.document ? size_bound(*what.document) : 0);
+  return update_fixed + text_bytes(what.attributes ? what.attributes->name.size() : 0) +
+         (what.attributes ? what.attributes->lossy_peers.size() * word_bytes : 0) +
+         (what.registration ? size_bound(*what.registration) : 0);
 }
 
 std::size_t size_bound(const packet& what) {
@@ -83,19 +83,20 @@ std::size_t size_bound(const packet& what) {
   return bytes;
 }
 
-bool is_sensible(const registration& document) {
+bool is_within_limits(const registration& document) {
   const auto sensible_service = [](const service_entry& service) {
     return is_name(service.name, service_name_bytes_max) && service.weight >= 1 &&
-           service.weight <= weight_max && service.methods.is_sensible();
+           service.weight <= max_weight && service.methods.is_sensible();
   };
-  return is_zone(document.zone) && document.services.size() <= services_max &&
+  return is_zone(document.zone) && document.services.size() <= max_services &&
          std::all_of(document.services.begin(), document.services.end(), sensible_service);
 }
 
-bool is_sensible(const attributes& what) {
+bool is_within_limits(const attributes& what) {
   return is_name(what.name, node_name_bytes_max) && what.address && !what.address.is_unspecified() &&
-         what.lossy.size() <= lossy_max &&
-         std::adjacent_find(what.lossy.begin(), what.lossy.end(), std::greater_equal<>{}) == what.lossy.end();
+         what.lossy_peers.size() <= max_lossy_peers &&
+         std::adjacent_find(what.lossy_peers.begin(), what.lossy_peers.end(), std::greater_equal<>{}) ==
+             what.lossy_peers.end();
 }
 
 }  // namespace troupe::membership

@@ -11,7 +11,7 @@ using membership::sync_digest;
 namespace {
 
 sync_digest digest_of(const member& known) {
-  return {known.self, known.incarnation, known.document.version, known.state};
+  return {known.id, known.incarnation, known.registration.version, known.state};
 }
 
 }  // namespace
@@ -29,10 +29,10 @@ void observer_view::each(const std::function<void(const sync_digest&)>& visit) c
 membership::update observer_view::fact_of(node_id who, with_document) const {
   membership::update fact;
   const auto& known = members_.at(who);
-  fact.subject = known.self;
+  fact.subject = known.id;
   fact.incarnation = known.incarnation;
   fact.state = known.state;
-  fact.who = membership::make_attributes(known.name, known.address);
+  fact.attributes = membership::make_attributes(known.name, known.address);
   return fact;
 }
 
@@ -58,7 +58,7 @@ result<std::optional<membership::sync_message>> observer_view::receive(membershi
   }
   for (const auto& stone : what.tombstones)
     if (const auto found = members_.find(stone.subject.node); found != members_.end() &&
-                                                              found->second.self == stone.subject &&
+                                                              found->second.id == stone.subject &&
                                                               stand(found->second, stone.state, {}, now))
       changed.push_back(found->second);
   auto outcome = session.answer(what, *this);
@@ -73,20 +73,20 @@ result<std::optional<membership::sync_message>> observer_view::receive(membershi
 }
 
 void observer_view::heard_from(identity who, time_point until) {
-  if (const auto found = members_.find(who.node); found != members_.end() && found->second.self == who)
+  if (const auto found = members_.find(who.node); found != members_.end() && found->second.id == who)
     lives_until_[who.node] = until;
 }
 
 bool observer_view::stand(member& known, state next, node_id accuser, time_point now) {
-  if (next == state::dead && now < lives_until_[known.self.node]) {
+  if (next == state::dead && now < lives_until_[known.id.node]) {
     next = state::suspect;
-    suspects_.insert(known.self.node);
+    suspects_.insert(known.id.node);
   }
-  if (known.state == next && known.accuser == accuser) return false;
+  if (known.state == next && known.reporter == accuser) return false;
   sums_.remove(digest_of(known));
-  if (known.state != next) known.since = now;
+  if (known.state != next) known.state_since = now;
   known.state = next;
-  known.accuser = accuser;
+  known.reporter = accuser;
   sums_.add(digest_of(known));
   return true;
 }
@@ -94,31 +94,31 @@ bool observer_view::stand(member& known, state next, node_id accuser, time_point
 /// False: nothing has changed.
 bool observer_view::take(const membership::update& fact, time_point now) {
   const auto who = fact.subject.node;
-  if (!fact.who || (!members_.contains(who) && members_.size() >= members_max_)) return false;
+  if (!fact.attributes || (!members_.contains(who) && members_.size() >= members_max_)) return false;
   const auto [place, is_new] = members_.try_emplace(who);
   auto& known = place->second;
-  const auto newer_life = is_new || fact.subject.epoch > known.self.epoch;
-  if (!newer_life && (fact.subject.epoch < known.self.epoch || fact.incarnation < known.incarnation))
+  const auto newer_life = is_new || fact.subject.epoch > known.id.epoch;
+  if (!newer_life && (fact.subject.epoch < known.id.epoch || fact.incarnation < known.incarnation))
     return false;
   if (!is_new) sums_.remove(digest_of(known));
   bool changed = newer_life || fact.incarnation > known.incarnation;
   if (newer_life) {
     known = {};
-    known.self = fact.subject;
+    known.id = fact.subject;
     known.state = fact.state;
-    known.since = now;
+    known.state_since = now;
   }
   known.incarnation = fact.incarnation;
   known.mode = fact.mode;
   known.worker_lag = fact.worker_lag;
-  known.name = fact.who->name;
-  known.address = fact.who->address;
-  if (fact.document && fact.document->version > known.document.version) {
-    known.document = *fact.document;
+  known.name = fact.attributes->name;
+  known.address = fact.attributes->address;
+  if (fact.registration && fact.registration->version > known.registration.version) {
+    known.registration = *fact.registration;
     changed = true;
   }
   sums_.add(digest_of(known));
-  return stand(known, fact.state, fact.accuser, now) || changed;
+  return stand(known, fact.state, fact.reporter, now) || changed;
 }
 
 }  // namespace troupe::membership

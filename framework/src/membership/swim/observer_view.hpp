@@ -21,8 +21,8 @@ namespace troupe::membership {
 
 class observer_view final : public membership::sync_view {
  public:
-  /// Whoever comes after `members_max` is not seen.
-  explicit observer_view(std::size_t members_max) : members_max_(members_max) {}
+  /// Whoever comes after `max_members` is not seen.
+  explicit observer_view(std::size_t max_members) : members_max_(max_members) {}
 
   const std::map<node_id, membership::member>& members() const { return members_; }
   /// Whether a member has answered yet.

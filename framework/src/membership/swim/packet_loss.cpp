@@ -9,7 +9,7 @@
 namespace troupe::membership {
 
 void loss_meter::watch(node_id who, time_point now) {
-  if (watched_.size() < lossy_max) watched_.try_emplace(who, watched{.due = now});
+  if (watched_.size() < max_lossy_peers) watched_.try_emplace(who, watched{.due = now});
 }
 
 void loss_meter::forget(node_id who) { watched_.erase(who); }

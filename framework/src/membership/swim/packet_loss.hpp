@@ -24,7 +24,7 @@
 
 namespace troupe::membership {
 
-/// What this node sees itself. Bounded: `lossy_max` peers at once, more are passed over.
+/// What this node sees itself. Bounded: `max_lossy_peers` peers at once, more are passed over.
 class loss_meter {
  public:
   explicit loss_meter(int percent) : percent_(percent) {}

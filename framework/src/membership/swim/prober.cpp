@@ -17,14 +17,14 @@ constexpr int repeats_per_period = 5;
 
 void prober::begin_next(const open_suspicions& doubts, const swim_context& at) {
   if (!alarms_.due(alarm::begin, at.now)) return;
-  const auto period = at.settings.probe_period * at.health.multiplier();
+  const auto period = at.settings.probe_interval * at.health.multiplier();
   alarms_.set(alarm::begin, at.now + period);
   const auto* peer = next_target(doubts, at);
   if (peer == nullptr) return;
   const auto* contact = at.table.find_contact(peer->self.node);
-  const auto usual = contact == nullptr ? at.settings.probe_timeout_max
-                                        : contact->timing.timeout(at.settings.probe_timeout_min,
-                                                                  at.settings.probe_timeout_max);
+  const auto usual = contact == nullptr ? at.settings.max_probe_timeout
+                                        : contact->timing.timeout(at.settings.min_probe_timeout,
+                                                                  at.settings.max_probe_timeout);
   probe_ = probe{
       .target = peer->self, .address = peer->who->address, .sequence = at.next_sequence++, .started = at.now};
   alarms_.set(alarm::ask_helpers, at.now + usual * at.health.multiplier());
@@ -46,7 +46,7 @@ const known_node* prober::next_target(const open_suspicions& doubts, const swim_
 
 void prober::be_witness(node_id suspect, const swim_context& at) {
   const auto others = static_cast<double>(at.table.live() - 1);
-  if (others * at.random.unit() < at.settings.suspicion_witnesses) witnessed_ = suspect;
+  if (others * at.random.uniform() < at.settings.suspicion_witnesses) witnessed_ = suspect;
 }
 
 void prober::ping(std::uint64_t sequence, const swim_context& at) const {
@@ -76,7 +76,7 @@ void prober::ask_again(const swim_context& at) {
 }
 
 void prober::ask_helpers(const swim_context& at) {
-  if (at.settings.adapts_to_loss && at.reached.loses_often()) ask_again(at);
+  if (at.settings.loss_adaptive_probing && at.reached.loses_often()) ask_again(at);
   const auto wanted = static_cast<std::size_t>(at.settings.indirect_probes);
   probe_->helpers = at.pick_live(wanted, probe_->target.node);
   probe_->helpers_asked = probe_->helpers.size();
@@ -90,8 +90,8 @@ void prober::ask_helpers(const swim_context& at) {
     ++at.counted.indirect;
     at.send(helper.who->address, std::move(request));
   }
-  if (!at.settings.stream_pings) return;
-  ++at.counted.stream_pings;
+  if (!at.settings.tcp_fallback_pings) return;
+  ++at.counted.tcp_fallback_pings;
   at.out.stream_pings.push_back({probe_->target, probe_->address, probe_->sequence});
 }
 
@@ -117,7 +117,7 @@ void prober::receive_nack(const packet& nack) {
 
 std::optional<probe_end> prober::stream_answered(const identity& peer, const swim_context& at) {
   if (!probe_ || probe_->target != peer) return std::nullopt;
-  ++at.counted.stream_rescues;
+  ++at.counted.tcp_fallback_acks;
   return end(answer::rescued);
 }
 

@@ -51,7 +51,7 @@ push_pull_sessions::push_pull_sessions(const options& settings, time_point now)
 
 sync_session push_pull_sessions::begin(const member_table& table, const options& settings, endpoint with,
                                        sync_message& opening) {
-  sync_session session(sync_session::side::initiator, table.own(), with, settings.members_max);
+  sync_session session(sync_session::side::initiator, table.own(), with, settings.max_members);
   // Who was alone has nothing to tell about the others that they do not know; else a joiner of a large
   // cluster would gossip all of it.
   session.retold = !table.is_alone();
@@ -60,7 +60,7 @@ sync_session push_pull_sessions::begin(const member_table& table, const options&
 }
 
 sync_session push_pull_sessions::serve(const member_table& table, const options& settings) {
-  sync_session session(sync_session::side::responder, table.own(), {}, settings.members_max);
+  sync_session session(sync_session::side::responder, table.own(), {}, settings.max_members);
   session.retold = !table.is_alone();
   return session;
 }
@@ -79,7 +79,7 @@ bool push_pull_sessions::end(sync_session& session) {
 bool push_pull_sessions::admit(sync_session& session, const swim_context& at) {
   if (!at.table.is_running() || is_busy(at)) return false;
   if (session.outsider) {
-    const auto slots = (at.settings.syncs_served_max + 1) / 2;
+    const auto slots = (at.settings.max_concurrent_syncs + 1) / 2;
     const auto own = std::count(outsiders_.begin(), outsiders_.end(), *session.outsider);
     if (std::ssize(outsiders_) >= slots || own >= (slots + 1) / 2) return false;
     outsiders_.push_back(*session.outsider);
@@ -94,11 +94,11 @@ bool push_pull_sessions::is_busy(const swim_context& at) {
   const auto saved = to_seconds(at.now - counted_at_) * rate;
   bytes_left_ = std::min(rate, bytes_left_ + std::max(0.0, saved));
   counted_at_ = at.now;
-  return at.table.live() > 2 && (served_ >= at.settings.syncs_served_max || bytes_left_ < 0);
+  return at.table.live() > 2 && (served_ >= at.settings.max_concurrent_syncs || bytes_left_ < 0);
 }
 
 push_pull_sessions::answer push_pull_sessions::send_elsewhere(sync_session& session, const swim_context& at) {
-  ++at.counted.refused_syncs;
+  ++at.counted.rejected_syncs;
   session.refuse();
   sync_message busy;
   busy.kind = sync_kind::busy;
@@ -148,8 +148,8 @@ std::optional<update> push_pull_sessions::contradiction_of(const update& fact, c
   update note = fact;
   note.incarnation = held->incarnation;
   note.state = state::dead;
-  note.accuser = at.table.self_id();
-  note.document.reset();
+  note.reporter = at.table.self_id();
+  note.registration.reset();
   return note;
 }
 

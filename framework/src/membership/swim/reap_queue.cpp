@@ -43,9 +43,9 @@ void reap_queue::sweep(queue& gone, state as, duration kept, const swim_context&
 
 void reap_queue::tick(const swim_context& at) {
   if (!alarms_.due(alarm::sweep, at.now)) return;
-  alarms_.set(alarm::sweep, at.now + std::min(sweep_period, at.settings.dead_kept_for));
-  sweep(left_, state::left, std::min(left_kept_for, at.settings.dead_kept_for), at);
-  sweep(dead_, state::dead, at.settings.dead_kept_for, at);
+  alarms_.set(alarm::sweep, at.now + std::min(sweep_period, at.settings.reconnect_timeout));
+  sweep(left_, state::left, std::min(left_kept_for, at.settings.reconnect_timeout), at);
+  sweep(dead_, state::dead, at.settings.reconnect_timeout, at);
 }
 
 void reap_queue::make_room(const swim_context& at) {

@@ -40,7 +40,7 @@ void seeds::ask(const swim_context& at) {
   if (joined_)
     alarms_.clear(alarm::ask);
   else
-    alarms_.set(alarm::ask, at.now + jittered(at.settings.join_retry, at.random));
+    alarms_.set(alarm::ask, at.now + jittered(at.settings.join_retry_interval, at.random));
   referrals_left_ = referrals_max;
 }
 
@@ -65,12 +65,12 @@ void seeds::tick(const swim_context& at) {
 /// seeds when nobody is left.
 void seeds::heal(bool isolated, const swim_context& at) {
   if (!alarms_.due(alarm::heal, at.now)) return;
-  alarms_.set(alarm::heal, at.now + jittered(at.settings.probe_period, at.random));
-  if (!at.settings.healing) return;
+  alarms_.set(alarm::heal, at.now + jittered(at.settings.probe_interval, at.random));
+  if (!at.settings.partition_healing) return;
   const bool lonely = at.table.is_alone() || isolated;
-  const double mine = to_seconds(at.settings.probe_period) / static_cast<double>(at.table.live());
-  if (lonely || at.random.unit() < mine) try_the_dead(at);
-  if (!all_.empty() && (lonely || at.random.unit() < mine / seed_healing_seconds)) try_a_seed(lonely, at);
+  const double mine = to_seconds(at.settings.probe_interval) / static_cast<double>(at.table.live());
+  if (lonely || at.random.uniform() < mine) try_the_dead(at);
+  if (!all_.empty() && (lonely || at.random.uniform() < mine / seed_healing_seconds)) try_a_seed(lonely, at);
 }
 
 /// A dead member that lives learns from the note in the ping what is believed of it, and refutes.

@@ -27,7 +27,7 @@ class seeds {
   /// A seed, or whoever it named, has answered.
   void answered();
   /// A seed was busy, and named these: a joiner tries one of them at once, a few times; its seeds again after
-  /// options::join_retry.
+  /// options::join_retry_interval.
   void ask_elsewhere(const std::vector<endpoint>& others, const swim_context& at);
   /// True once a seed has answered, or there are none.
   bool joined() const { return joined_; }

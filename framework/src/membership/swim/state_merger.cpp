@@ -21,10 +21,10 @@ constexpr double refuted_who_watch = .4;
 
 bool is_plausible(const update& fact, const options& settings) {
   return fact.subject.node && fact.subject.epoch && fact.subject.epoch.value <= epoch_max &&
-         fact.incarnation <= incarnation_max && fact.who && is_sensible(*fact.who) &&
-         fact.worker_lag <= worker_lag_max &&
-         (!fact.document ||
-          (is_sensible(*fact.document) && size_bound(*fact.document) <= settings.registration_bytes_max));
+         fact.incarnation <= incarnation_max && fact.attributes && is_within_limits(*fact.attributes) &&
+         fact.worker_lag <= max_worker_lag &&
+         (!fact.registration || (is_within_limits(*fact.registration) &&
+                                 size_bound(*fact.registration) <= settings.max_registration_bytes));
 }
 
 lesson state_merger::learn(const update& fact, const update_source& how, failure_detector& judged,
@@ -44,14 +44,14 @@ lesson state_merger::learn(const update& fact, const update_source& how, failure
   const auto held = claim_of(*known);
   if (supersedes(claimed, held)) {
     if (fact.state == state::suspect && fact.subject.epoch == known->self.epoch &&
-        how.by == channel::packet && !judged.admits(fact.accuser, at.now)) {
-      ++at.counted.limited_accusations;
+        how.by == channel::packet && !judged.admits(fact.reporter, at.now)) {
+      ++at.counted.suspicions_rate_limited;
       return {};
     }
     return replace(*known, fact, how, judged, at);
   }
   if (claimed == held && known->state == state::suspect)
-    judged.confirm(*known, {fact.accuser, fact.accuser_health}, how, at);
+    judged.confirm(*known, {fact.reporter, fact.reporter_health}, how, at);
   learn_document(*known, fact, how, at);
   return {};
 }
@@ -62,9 +62,9 @@ lesson state_merger::learn_of_self(const update& fact, const swim_context& at) {
   const auto& mine = at.table.self();
   if (fact.subject.epoch > mine.self.epoch) {
     // The dead are no rivals, and nobody else can be where this node listens.
-    const bool was_this_node = !is_live(fact.state) || fact.who->address == mine.who->address;
+    const bool was_this_node = !is_live(fact.state) || fact.attributes->address == mine.who->address;
     if (was_this_node) return {.outlived = fact.subject.epoch};
-    return {.end = lesson::ending::superseded, .successor = fact.who->address};
+    return {.end = lesson::ending::superseded, .successor = fact.attributes->address};
   }
   if (fact.subject.epoch < mine.self.epoch) {
     if (!at.gossip.news().contains(mine.self.node)) at.announce(mine, urgency::refutation, carry::document);
@@ -107,11 +107,11 @@ void state_merger::learn_of_stranger(const update& fact, const update_source& ho
   newcomer.incarnation = static_cast<std::uint32_t>(fact.incarnation);
   newcomer.mode = fact.mode;
   newcomer.worker_lag = fact.worker_lag;
-  newcomer.who = fact.who;
+  newcomer.who = fact.attributes;
   newcomer.since = at.now;
   newcomer.degraded = at.table.is_degraded(node, at.settings.degraded_observers);
   auto& known = at.table.insert(std::move(newcomer), at.random);
-  at.take_losses(node, {}, fact.who->lossy);
+  at.take_losses(node, {}, fact.attributes->lossy_peers);
   adopt_document(known, fact, at);
   at.happened(event_kind::joined, known);
   if (how.then == retelling::announce) at.announce(known, urgency::join, carry::document);
@@ -120,12 +120,12 @@ void state_merger::learn_of_stranger(const update& fact, const update_source& ho
 
 bool state_merger::has_room_for(const update& fact, const swim_context& at) {
   const auto& all = at.table.everybody();
-  if (all.size() >= at.settings.members_max) at.departed.make_room(at);
-  if (all.size() < at.settings.members_max) return true;
+  if (all.size() >= at.settings.max_members) at.departed.make_room(at);
+  if (all.size() < at.settings.max_members) return true;
   ++at.counted.dropped_members;
   if (!std::exchange(told_full_, true))
-    at.note("'" + fact.who->name + "' and whoever comes after it is not seen: there are " +
-            std::to_string(at.settings.members_max) + " members (membership.members_max)");
+    at.note("'" + fact.attributes->name + "' and whoever comes after it is not seen: there are " +
+            std::to_string(at.settings.max_members) + " members (membership.max_members)");
   return false;
 }
 
@@ -145,7 +145,7 @@ lesson state_merger::learn_tombstone(const sync_digest& stone, const update_sour
   news.subject = stone.subject;
   news.incarnation = stone.incarnation;
   news.state = stone.state;
-  news.accuser = stone.state == state::dead ? how.teller.node : node_id{};
+  news.reporter = stone.state == state::dead ? how.teller.node : node_id{};
   return learn(news, how, judged, at);
 }
 
@@ -161,7 +161,7 @@ bool state_merger::is_rather_a_suspicion(const known_node& known, const update& 
   if (known.state != state::suspect) return false;
   const auto* held = at.table.find_accusation(known.self.node);
   const bool said_so = held != nullptr && held->death_teller == how.teller.node;
-  const accusation by{fact.accuser, fact.accuser_health};
+  const accusation by{fact.reporter, fact.reporter_health};
   return how.by == channel::stream || failure_detector::trust_of(by, at.settings) == trust::doubtful ||
          said_so;
 }
@@ -171,7 +171,7 @@ lesson state_merger::suspect_the_dead(known_node& known, const update& fact, con
   const bool first_word = known.state == state::alive;
   update doubt = fact;
   doubt.state = state::suspect;
-  if (!doubt.accuser) doubt.accuser = how.teller.node;
+  if (!doubt.reporter) doubt.reporter = how.teller.node;
   // Whoever holds it dead is one more who says so, if not of its own: nobody dies by one word.
   if (how.by == channel::stream && !first_word && fact.incarnation == known.incarnation)
     judged.confirm_by_death(known.self.node, how.teller.node, at.now);
@@ -210,7 +210,7 @@ lesson state_merger::replace(known_node& held, const update& fact, const update_
   const auto node = held.self.node;
   const bool new_life = fact.subject.epoch != held.self.epoch;
   const bool was_live = is_live(held.state);
-  const bool moved = new_life || held.mode != fact.mode || held.who->address != fact.who->address;
+  const bool moved = new_life || held.mode != fact.mode || held.who->address != fact.attributes->address;
   transition from{.new_life = new_life,
                   .before = new_life ? state::left : held.state,
                   .moved = moved,
@@ -219,11 +219,11 @@ lesson state_merger::replace(known_node& held, const update& fact, const update_
   const bool refutes_me =
       fact.state == state::alive && !new_life && doubt != nullptr && doubt->is_first_of(at.table.self_id());
   overwrite(held, fact, at);
-  auto& known = judged.enter(held, fact.state, {fact.accuser, fact.accuser_health}, at);
+  auto& known = judged.enter(held, fact.state, {fact.reporter, fact.reporter_health}, at);
   from.learned = is_live(fact.state) && adopt_document(known, fact, at);
 
   lesson taught;
-  if (refutes_me && at.random.unit() < refuted_who_watch) taught.unjust = node;
+  if (refutes_me && at.random.uniform() < refuted_who_watch) taught.unjust = node;
   if (how.then == retelling::announce)
     at.announce(known, from.how_urgent(known, fact),
                 new_life || from.learned ? carry::document : carry::version_only);
@@ -248,11 +248,11 @@ void state_merger::overwrite(known_node& held, const update& fact, const swim_co
     next.incarnation = static_cast<std::uint32_t>(fact.incarnation);
     next.mode = fact.mode;
     next.worker_lag = fact.worker_lag;
-    next.who = fact.who;
+    next.who = fact.attributes;
   });
   // Whoever enters or ends with this takes its reports along; who stays live may say something new.
-  if (is_live(held.state) && before->lossy != fact.who->lossy)
-    at.take_losses(fact.subject.node, before->lossy, fact.who->lossy);
+  if (is_live(held.state) && before->lossy_peers != fact.attributes->lossy_peers)
+    at.take_losses(fact.subject.node, before->lossy_peers, fact.attributes->lossy_peers);
 }
 
 void state_merger::report(const known_node& known, const update& fact, const transition& from,
@@ -280,8 +280,8 @@ void state_merger::learn_document(known_node& known, const update& fact, const u
 }
 
 bool state_merger::adopt_document(known_node& known, const update& fact, const swim_context& at) {
-  if (!fact.document || fact.document->version <= known.document_version()) return false;
-  at.table.amend(known, [&](known_node& next) { next.document = fact.document; });
+  if (!fact.registration || fact.registration->version <= known.document_version()) return false;
+  at.table.amend(known, [&](known_node& next) { next.document = fact.registration; });
   return true;
 }
 

@@ -67,7 +67,7 @@ class state_merger {
                              const swim_context& at);
   static bool adopt_document(known_node& known, const update& fact, const swim_context& at);
 
-  bool told_full_ = false;  // the note about members_max is written once
+  bool told_full_ = false;  // the note about max_members is written once
 };
 
 }  // namespace troupe::membership

@@ -19,8 +19,8 @@ suspicion_bounds bounds_of(const options& settings, std::size_t live) {
   const double size = std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(live, 1))));
   const auto wanted = settings.suspicion_confirmations;
   suspicion_bounds bounds;
-  bounds.shortest = scaled(settings.probe_period, settings.suspicion_alpha * size);
-  bounds.longest = scaled(bounds.shortest, settings.suspicion_beta);
+  bounds.shortest = scaled(settings.probe_interval, settings.suspicion_multiplier * size);
+  bounds.longest = scaled(bounds.shortest, settings.suspicion_max_timeout_multiplier);
   bounds.confirmations = live >= static_cast<std::size_t>(wanted) + 2 ? wanted : 0;
   return bounds;
 }

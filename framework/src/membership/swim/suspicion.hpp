@@ -3,7 +3,7 @@
 // One accuser may itself be the sick one, so its suspicion gets much time to be refuted. Each further,
 // independent accuser makes the crash more credible and shortens the time, by a logarithm: the first
 // confirmations count most. Source: Lifeguard, section IV-B. Beyond the paper: an accuser who doubts itself
-// (options::trusted_health_max) shortens nothing.
+// (options::max_reporter_health_multiplier) shortens nothing.
 #pragma once
 
 #include <cstddef>

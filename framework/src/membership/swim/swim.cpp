@@ -16,12 +16,12 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
     : settings_(settings),
       random_(seed),
       next_sequence_(random_() >> 1),
-      prober_(now + from_seconds(to_seconds(settings.probe_period) * random_.unit())),
-      syncs_(now + jittered(settings.exchange_period, random_), now),
-      seeds_(now + jittered(settings.probe_period, random_)),
-      table_(self, settings.graves_max),
+      prober_(now + from_seconds(to_seconds(settings.probe_interval) * random_.uniform())),
+      syncs_(now + jittered(settings.push_pull_interval, random_), now),
+      seeds_(now + jittered(settings.probe_interval, random_)),
+      table_(self, settings.max_tombstones),
       departed_(now),
-      health_(settings.health_max),
+      health_(settings.max_local_health_multiplier),
       gossip_(settings, now),
       events_(settings, now),
       failure_detector_(settings),
@@ -51,7 +51,7 @@ std::optional<member> swim::find(node_id who) const {
 
 counters swim::counted() const {
   auto all = counted_;
-  all.dropped_news = gossip_.news().dropped();
+  all.dropped_broadcasts = gossip_.news().dropped();
   return all;
 }
 
@@ -68,10 +68,10 @@ void swim::publish(std::vector<service_entry> services, std::string zone, time_p
   const registration nothing;
   const auto& before = mine.document ? *mine.document : nothing;
   if (next.services == before.services && next.zone == before.zone) return;
-  if (!is_sensible(next) || size_bound(next) > settings_.registration_bytes_max) {
+  if (!is_within_limits(next) || size_bound(next) > settings_.max_registration_bytes) {
     out.notes.push_back("the registration is not published: it takes " + std::to_string(size_bound(next)) +
-                        " of " + std::to_string(settings_.registration_bytes_max) +
-                        " bytes (membership.registration_bytes_max), or a name or weight in it is out of "
+                        " of " + std::to_string(settings_.max_registration_bytes) +
+                        " bytes (membership.max_registration_bytes), or a name or weight in it is out of "
                         "bounds (names 1 to 128 bytes, zone up to 64, weight 1 to 10,000)");
     return;
   }
@@ -160,7 +160,7 @@ void swim::notice_stall(const swim_context& at) {
   // Suspicions do not count here: a confirmation moves their end into the past.
   const auto due = std::min(
       {prober_.due_since(), syncs_.next_periodic(), seeds_.next_deadline(), departed_.next_deadline()});
-  if (at.now - due <= settings_.probe_timeout_max) return;
+  if (at.now - due <= settings_.max_probe_timeout) return;
   ++counted_.stalls;
   health_.adjust(+1);
   failure_detector_.postpone_all(at.now - due);
@@ -223,7 +223,7 @@ void swim::end_isolation(const swim_context& at) {
   // What others suspect, too, has waited; its subjects get the whole time to be heard.
   failure_detector_.restart_all(at.now);
   prober_.abandon();  // begun in isolation, it says nothing of its target
-  prober_.begin_by(at.now + settings_.probe_period);
+  prober_.begin_by(at.now + settings_.probe_interval);
 }
 
 void swim::call_roll(const swim_context& at) {

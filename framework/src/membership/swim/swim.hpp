@@ -67,9 +67,9 @@ class swim {
   /// Before `join`: an earlier life of this node is dead, and began so late by its clock. This one is later.
   void outlive(epoch earlier, actions& out);
 
-  /// Asks each seed for a sync, again and again (with jitter, options::join_retry) until one answered.
-  /// A seed that is this node's own address counts as answered. Seeds are kept for healing. Called again
-  /// (names resolve to new addresses) it replaces the seeds, and asks them unless this node has joined.
+  /// Asks each seed for a sync, again and again (with jitter, options::join_retry_interval) until one
+  /// answered. A seed that is this node's own address counts as answered. Seeds are kept for healing. Called
+  /// again (names resolve to new addresses) it replaces the seeds, and asks them unless this node has joined.
   void join(std::vector<endpoint> seeds, time_point now, actions& out);
 
   /// A packet that arrived by UDP. Packets that name another target or make no sense change nothing.
@@ -99,7 +99,7 @@ class swim {
   /// not published, and a note says why. The same document or mode again does nothing.
   void publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out);
   void set_mode(membership::mode mode, time_point now, actions& out);
-  /// How far this node's own workers lag, 0 (they keep up) to `worker_lag_max`: told to the others at most
+  /// How far this node's own workers lag, 0 (they keep up) to `max_worker_lag`: told to the others at most
   /// once per local_status::restate_interval.
   void set_worker_lag(int level, time_point now, actions& out);
   /// Announces that this node has left. Final. It is repeated until options::leave_fanout different peers
@@ -115,7 +115,7 @@ class swim {
 
   /// Where this node stands: true once a seed has answered (or there are no seeds).
   bool joined() const { return seeds_.joined(); }
-  /// Lifeguard's local health: 0 is healthy, up to options::health_max.
+  /// Lifeguard's local health: 0 is healthy, up to options::max_local_health_multiplier.
   int local_health() const { return health_.value(); }
   /// True while this node reaches so few that it doubts itself rather than the others (isolation.hpp).
   bool isolated() const { return isolation_.holds(); }

@@ -32,11 +32,11 @@ bool swim_context::needs_note(const identity& receiver) const {
   const auto* known = table.find(receiver.node);
   if (known == nullptr || receiver.node == table.self_id()) return false;
   if (known->self.epoch != receiver.epoch) return known->self.epoch > receiver.epoch;
-  return (settings.buddies && known->state == state::suspect) || known->state == state::dead;
+  return (settings.notify_suspect_first && known->state == state::suspect) || known->state == state::dead;
 }
 
 void swim_context::fill(packet& into, const identity& receiver) const {
-  fill(into, receiver, settings.packet_bytes_max);
+  fill(into, receiver, settings.max_packet_bytes);
 }
 
 void swim_context::fill(packet& into, const identity& receiver, std::size_t bytes_max) const {
@@ -51,9 +51,9 @@ void swim_context::fill(packet& into, const identity& receiver, std::size_t byte
 
 void swim_context::warn(update belief, cargo with) const {
   packet ping = start_ping(belief.subject);
-  const auto where = belief.who->address;
+  const auto where = belief.attributes->address;
   ping.updates.push_back(std::move(belief));
-  fill(ping, ping.target, with == cargo::news ? settings.packet_bytes_max : 0);
+  fill(ping, ping.target, with == cargo::news ? settings.max_packet_bytes : 0);
   ++counted.pings;
   send(where, std::move(ping));
 }

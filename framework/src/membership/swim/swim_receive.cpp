@@ -59,7 +59,7 @@ std::size_t swim::room_for_answer(const packet& incoming, const endpoint& reply_
   const auto* const known = table_.find(incoming.from.node);
   const bool is_member =
       known != nullptr && known->self == incoming.from && known->who->address.address == reply_to.address;
-  return is_member ? settings_.packet_bytes_max : std::min(settings_.packet_bytes_max, size_bound(incoming));
+  return is_member ? settings_.max_packet_bytes : std::min(settings_.max_packet_bytes, size_bound(incoming));
 }
 
 /// Somebody who speaks to another life of this node, or is one, hears of the present one. A later one
@@ -176,7 +176,7 @@ sync_message swim::ask_presence(identity target) const {
 result<std::optional<sync_message>> swim::receive_sync(sync_session& session, const sync_message& message,
                                                        time_point now, actions& out) {
   if (auto fine = session.admit(message); !fine) {
-    ++counted_.broken_syncs;
+    ++counted_.malformed_syncs;
     return fine.error();
   }
   const auto at = step_at(now, out);

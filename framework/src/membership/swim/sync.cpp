@@ -46,8 +46,8 @@ bool ascends(const List& list, int level, Of&& of) {
 
 // --- What is refused -------------------------------------------------------------------------------
 
-sync_session::sync_session(side which, identity self, endpoint with, std::size_t members_max)
-    : side_(which), self_(self), with_(with), members_max_(members_max) {}
+sync_session::sync_session(side which, identity self, endpoint with, std::size_t max_members)
+    : side_(which), self_(self), with_(with), members_max_(max_members) {}
 
 result<void> sync_session::admit(const sync_message& what) {
   const bool first = phase_ != phase::talking;
@@ -117,7 +117,7 @@ result<void> sync_session::count(const sync_message& what) {
     heard += more;
     if (heard <= most) return {};
     return error{code::resource_exhausted, "a sync with more than " + std::to_string(most) + " " + kind +
-                                               " (twice membership.members_max)"};
+                                               " (twice membership.max_members)"};
   };
   if (auto fine = within(digests_heard_, what.digests.size(), "digests"); !fine) return fine;
   if (auto fine = within(facts_heard_, what.facts.size(), "facts"); !fine) return fine;

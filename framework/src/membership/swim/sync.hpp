@@ -80,8 +80,8 @@ class sync_session {
  public:
   enum class side : std::uint8_t { initiator, responder };
 
-  /// `members_max`: most members that there may be on either side.
-  sync_session(side which, identity self, endpoint with, std::size_t members_max);
+  /// `max_members`: most members that there may be on either side.
+  sync_session(side which, identity self, endpoint with, std::size_t max_members);
 
   /// The initiator's first message.
   sync_message open(const sync_view& mine);

@@ -24,7 +24,7 @@ sync_schedule::sync_schedule(time_point first, time_point now) : not_before_(now
 
 /// As often in a large cluster as in a small one: where all agree, it costs next to nothing.
 void sync_schedule::begin_periodic(const swim_context& at) {
-  const auto period = looks_left_ > 0 ? at.settings.probe_period : at.settings.exchange_period;
+  const auto period = looks_left_ > 0 ? at.settings.probe_interval : at.settings.push_pull_interval;
   alarms_.set(alarm::periodic, at.now + jittered(period, at.random));
   if (looks_left_ > 0) --looks_left_;
   for (const auto who : at.pick_live(1)) at.out.syncs.push_back(at.table.find(who)->who->address);
@@ -35,7 +35,7 @@ void sync_schedule::request(const endpoint& with, const swim_context& at) {
   if (at.now < not_before_) {
     wanted_ = with;
   } else {
-    not_before_ = at.now + at.settings.probe_period;
+    not_before_ = at.now + at.settings.probe_interval;
     at.out.syncs.push_back(with);
   }
   if (wanted_) alarms_.set(alarm::wanted, not_before_);
@@ -57,7 +57,7 @@ void sync_schedule::compare_digest(std::uint64_t digest, const endpoint& with, c
 
 void sync_schedule::look_often(const swim_context& at) {
   looks_left_ = looks_after_join;
-  alarms_.set_by(alarm::periodic, at.now + jittered(at.settings.probe_period, at.random));
+  alarms_.set_by(alarm::periodic, at.now + jittered(at.settings.probe_interval, at.random));
 }
 
 void sync_schedule::failed() { mismatches_ = std::max(mismatches_, mismatches_wanted - 1); }

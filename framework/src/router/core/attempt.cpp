@@ -6,23 +6,24 @@
 
 namespace troupe::router {
 
-std::optional<balancing::picked_replica> pick_replica(const call_state& call, balancing::request::again tried,
+std::optional<balancing::picked_replica> pick_replica(const call_state& call,
+                                                      balancing::pick_args::reuse_policy tried,
                                                       service_state& service, random_source& random,
                                                       time_point now) {
   std::array<balancing::replica_index, call_state::attempts_recorded_max> before{};
   std::size_t count = 0;
   for (std::size_t i = 0; i < call.states.size(); ++i) {
     // Where it bounced, nothing was tried: with what is known now, that may still be the best.
-    if (call.records[i].fate == retry::attempt_outcome::bounced) continue;
+    if (call.records[i].outcome == retry::attempt_outcome::redirected) continue;
     if (is_replica_there(call.states[i], service)) before[count++] = call.states[i].picked.replica;
   }
-  balancing::request wanted;
+  balancing::pick_args wanted;
   wanted.group = call.group();
   wanted.key = call.spec.affinity;
-  wanted.only = call.spec.only;
+  wanted.pinned_node = call.spec.pinned_node;
   wanted.tried = {before.data(), count};
-  if (!call.is_pinned()) wanted.among = service.availability.only_with(call.method_key());
-  wanted.tried_again = tried;
+  if (!call.is_pinned()) wanted.subset = service.availability.only_with(call.method_key());
+  wanted.reuse_tried = tried;
   return service.replicas.pick(*service.policy, wanted, random, now);
 }
 
@@ -50,13 +51,13 @@ void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outco
   completion.outcome = outcome;
   completion.load = load;
   completion.key = call.spec.affinity;
-  service.replicas.ended(picked.replica, picked.life, completion, now);
+  service.replicas.ended(picked.replica, picked.generation, completion, now);
 }
 
-void note_overload(const call_state& call, std::size_t attempt, const answer& said, service_state& service,
-                   time_point now) {
+void note_overload(const call_state& call, std::size_t attempt, const attempt_response& said,
+                   service_state& service, time_point now) {
   const bool overloaded =
-      said.fate == retry::attempt_outcome::refused && said.code == code::resource_exhausted;
+      said.outcome == retry::attempt_outcome::rejected && said.code == code::resource_exhausted;
   if (overloaded && !call.is_pinned() && service.repeating.throttle)
     service.throttle_for(call.spec).refused(call.spec.traits.criticality_or_normal(),
                                             call.records[attempt].started, now);
@@ -66,10 +67,10 @@ void note_overload(const call_state& call, std::size_t attempt, const answer& sa
   service.hedges.note(call.states[attempt].picked.replica, load, now);
 }
 
-balancing::outcome outcome_of(const answer& said) {
-  if (said.fate == retry::attempt_outcome::bounced) return balancing::outcome::bounced;
+balancing::outcome outcome_of(const attempt_response& said) {
+  if (said.outcome == retry::attempt_outcome::redirected) return balancing::outcome::bounced;
   if (said.owner) return balancing::outcome::expired;  // not begun, and no fault of the replica's
-  const bool executed = said.fate == retry::attempt_outcome::answered;
+  const bool executed = said.outcome == retry::attempt_outcome::responded;
   switch (said.code) {
     case code::unknown:
     case code::internal:
@@ -98,7 +99,7 @@ balancing::outcome outcome_of(const answer& said) {
 }
 
 bool will_be_back(const attempt_record& refused) {
-  return refused.fate == retry::attempt_outcome::refused && refused.code == code::unavailable;
+  return refused.outcome == retry::attempt_outcome::rejected && refused.code == code::unavailable;
 }
 
 }  // namespace troupe::router

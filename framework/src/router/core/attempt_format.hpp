@@ -10,13 +10,13 @@
 
 namespace troupe::router {
 
-/// "refused, not executed: overloaded", "no answer: connection lost after sending", "OK".
+/// "rejected, not executed: overloaded", "no response: connection lost after sending", "OK".
 std::string outcome_text(const attempt_record& of);
 
 /// Why one attempt was needed after `of`, or why none followed: "tried elsewhere: it was not executed", "not
-/// repeated: it may have been executed, and the method is unsafe". `next` is the following attempt, null
-/// after the last one.
-std::string sequel_text(const attempt_record& of, const attempt_record* next, rpc::safety declared);
+/// repeated: it may have been executed, and the method is non-idempotent". `next` is the following attempt,
+/// null after the last one.
+std::string sequel_text(const attempt_record& of, const attempt_record* next, rpc::idempotency declared);
 
 /// False only if every attempt was either never sent or rejected before its handler started.
 bool may_have_executed(std::span<const attempt_record> attempts);
@@ -24,6 +24,7 @@ bool may_have_executed(std::span<const attempt_record> attempts);
 /// Adds a sentence to the error text of a call if one of its attempts has an unknown outcome, because the
 /// text itself describes only how the call ended. An error from the handler of a read-only method is left as
 /// it is: the other attempt cannot have changed anything.
-void note_unknown_outcome(std::string& text, std::span<const attempt_record> attempts, rpc::safety declared);
+void note_unknown_outcome(std::string& text, std::span<const attempt_record> attempts,
+                          rpc::idempotency declared);
 
 }  // namespace troupe::router

@@ -19,7 +19,7 @@ namespace {
 time_point wait_for_links_until(const call_state& call, const service_state& service,
                                 const peer_manager& peers, duration patience, time_point now) {
   if (!peers.is_dialing() || service.first_attempt == never) return now;
-  if (call.spec.affinity || call.spec.only || !call.records.empty()) return now;
+  if (call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return now;
   const time_point until =
       std::min(service.first_attempt + patience, call.began + (call.spec.deadline - call.began) / 10);
   if (until <= now) return now;
@@ -36,7 +36,7 @@ call_manager::call_manager(const options& settings, service_table& services, pee
       services_(services),
       peers_(peers),
       random_(random),
-      slab_(settings.calls_max),
+      slab_(settings.max_calls),
       wheel_(now) {}
 
 // --- Beginning ----------------------------------------------------------------------------------------
@@ -59,18 +59,18 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
   call->began = now;
   call->sampled = spec.trace.is_sampled();
   service_state& service = service_of(*call);
-  call->has_owner = service.owners && spec.affinity && !spec.only;
+  call->has_owner = service.owners && spec.affinity && !spec.pinned_node;
   ++service.calls;
   ++service.parked;  // as every call is until its first attempt
-  if (spec.only) {
-    if (node_state* node = peers_.find(spec.only)) peers_.subsets().reach_out(*node, now, out);
+  if (spec.pinned_node) {
+    if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().reach_out(*node, now, out);
   } else if (service.used == service_state::use::not_yet) {
     peers_.subsets().open(spec.service, out);
   }
   if (!call->is_pinned() &&
-      service.throttle_for(spec).refuses(spec.traits.criticality_or_normal(), spec.level, now)) {
+      service.throttle_for(spec).refuses(spec.traits.criticality_or_normal(), spec.shedding_priority, now)) {
     ++counted_.throttled;
-    call->advice = rpc::advice::do_not_retry;
+    call->advice = rpc::retry_advice::do_not_retry;
     finish_call(*call, {}, throttled(view_of(*call, now)), now, out);
     return id;
   }
@@ -85,18 +85,18 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
   if (call.has_owner) return seek_owner(call, now, out);
   if (waits_for_affinity_peer(call, now, out)) {
     set_phase(call, phase::parked);
-    call.wake = call.began + settings_.affinity_patience;
+    call.wake = call.began + settings_.connect_wait_timeout;
     return arm(call);
   }
   const time_point until =
-      wait_for_links_until(call, service_of(call), peers_, settings_.affinity_patience, now);
+      wait_for_links_until(call, service_of(call), peers_, settings_.connect_wait_timeout, now);
   if (until > now) {
     set_phase(call, phase::parked);
     call.wake = until;
     return arm(call);
   }
   const auto picked =
-      pick_replica(call, balancing::request::again::last_resort, service_of(call), random_, now);
+      pick_replica(call, balancing::pick_args::reuse_policy::last_resort, service_of(call), random_, now);
   if (picked) {
     launch(call, *picked, now, out);
   } else {
@@ -105,7 +105,7 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
 }
 
 void call_manager::seek_owner(call_state& call, time_point now, actions& out) {
-  const duration patience = settings_.affinity_patience;
+  const duration patience = settings_.connect_wait_timeout;
   const auto route = route_to_owner(call, service_of(call), peers_, patience, random_, now, out);
   if (route.replica) return launch(call, *route.replica, now, out);
   park(call, now, out);
@@ -118,8 +118,8 @@ void call_manager::seek_owner(call_state& call, time_point now, actions& out) {
 // The key's owner may be a replica whose first link is still being made, in a router that has just started,
 // or one beyond the aperture, to which there was no reason to make one.
 bool call_manager::waits_for_affinity_peer(const call_state& call, time_point now, actions& out) {
-  if (!call.spec.affinity || call.spec.only || !call.records.empty()) return false;
-  if (now >= call.began + settings_.affinity_patience) return false;
+  if (!call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return false;
+  if (now >= call.began + settings_.connect_wait_timeout) return false;
   service_state& service = service_of(call);
   if (!peers_.is_dialing() && !service.windowed) return false;
   const auto home = service.replicas.home_of(*call.spec.affinity);
@@ -130,7 +130,8 @@ bool call_manager::waits_for_affinity_peer(const call_state& call, time_point no
 }
 
 call_manager::launched call_manager::try_fresh(call_state& call, time_point now, actions& out) {
-  const auto picked = pick_replica(call, balancing::request::again::no, service_of(call), random_, now);
+  const auto picked =
+      pick_replica(call, balancing::pick_args::reuse_policy::no, service_of(call), random_, now);
   if (!picked) return launched::no;
   launch(call, *picked, now, out);
   return launched::yes;
@@ -150,11 +151,11 @@ void call_manager::launch(call_state& call, const balancing::picked_replica& pic
   set_phase(call, phase::under_way);
   arm(call);
   // Once a call, and only at first: a further attempt has waited enough.
-  auto& bounce_at = call.states[index].picked.bounce_at;
+  auto& bounce_at = call.states[index].picked.redirect_threshold;
   if (index > 0) bounce_at = 0;
-  out.push_back(transmit{call.id, call.attempt(index), call.records[index].node,
-                         static_cast<std::uint8_t>(index + (call.bounced ? 0 : 1)), call.spec.deadline - now,
-                         bounce_at});
+  out.push_back(send_attempt{call.id, call.attempt(index), call.records[index].node,
+                             static_cast<std::uint8_t>(index + (call.bounced ? 0 : 1)),
+                             call.spec.deadline - now, bounce_at});
   if (index == 0) send_probes(call.spec.service, now, out);
 }
 
@@ -173,7 +174,7 @@ void call_manager::send_probes(service_ref service, time_point now, actions& out
 void call_manager::load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now) {
   const auto* replica = peers_.find_replica(by, service);
   if (replica == nullptr) return;
-  ++counted_.probes_answered;
+  ++counted_.probe_responses;
   balancing::replica_set& replicas = services_[service].replicas;
   replicas.probed(replica->index, replicas.life_of(replica->index), load, now);
 }
@@ -194,15 +195,15 @@ void call_manager::look_at_stalled(call_state& call, time_point now, actions& ou
 void call_manager::back_up(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
   const auto planned = plan_backup(settings_, call, service_of(call), peers_.nodes(), random_, now);
-  if (planned.budget_exhausted) ++counted_.budget_refusals;
+  if (planned.budget_exhausted) ++counted_.budget_exhausted;
   if (!planned.replica) return arm(call);
-  ++counted_.backups;
+  ++counted_.stall_hedges;
   launch(call, *planned.replica, now, out);
 }
 
 void call_manager::hedge(call_state& call, time_point now, actions& out) {
   const auto planned = plan_hedge(settings_, call, service_of(call), random_, now);
-  if (planned.budget_exhausted) ++counted_.budget_refusals;
+  if (planned.budget_exhausted) ++counted_.budget_exhausted;
   if (!planned.replica) return arm(call);
   ++counted_.hedges;
   launch(call, *planned.replica, now, out);
@@ -216,7 +217,7 @@ void call_manager::back_up_attempts_on(node_id node, time_point now, actions& ou
       // Nobody else would execute it while its owner is only silent.
       if (peers_.find(node)->status != node_status::gone) continue;
       const auto last = call.attempt(call.states.size() - 1);
-      out.push_back(withdraw{last, node});
+      out.push_back(cancel_attempt{last, node});
       answered(last, {retry::attempt_outcome::lost, code::unavailable, "its node is gone"}, now, out);
       continue;
     }
@@ -232,7 +233,7 @@ void call_manager::park(call_state& call, time_point now, actions& out) {
   bool full = false;
   bool may_come = false;
   for (const auto& [id, node] : peers_.nodes()) {
-    if (call.spec.only && id != call.spec.only) continue;
+    if (call.spec.pinned_node && id != call.spec.pinned_node) continue;
     const auto* const replica = node.find(call.spec.service);
     if (replica == nullptr) continue;
     if (!call.is_pinned() && service_of(call).availability.passes_over(replica->index, call.method_key()))
@@ -241,17 +242,17 @@ void call_manager::park(call_state& call, time_point now, actions& out) {
     full |= node.link == link_state::up && node.congested;
     may_come |= node.link == link_state::dialing;
   }
-  if (!full && !may_come && !call.spec.only)
+  if (!full && !may_come && !call.spec.pinned_node)
     may_come = peers_.subsets().reach_beyond(call.spec.service, call.method_key(), now, out);
   if (full && !may_come && call.waiting_bytes == 0) {
-    if (waiting_bytes_ + call.spec.bytes > settings_.waiting_bytes_max)
+    if (waiting_bytes_ + call.spec.bytes > settings_.max_pending_bytes)
       return finish_call(call, {}, all_congested(view_of(call, now)), now, out);
     call.waiting_bytes = call.spec.bytes;
     waiting_bytes_ += call.waiting_bytes;
   }
   set_phase(call, phase::parked);
   call.wake =
-      offered ? never : std::max(call.began + settings_.unknown_service_patience, now + timer_wheel::tick);
+      offered ? never : std::max(call.began + settings_.wait_for_ready_timeout, now + timer_wheel::tick);
   arm(call);
 }
 
@@ -259,7 +260,7 @@ bool call_manager::is_awaited(node_id node) const {
   const bool any_parked = std::any_of(services_.begin(), services_.end(),
                                       [](const auto& service) { return service->parked > 0; });
   for (std::uint32_t slot = 1; any_parked && slot < slab_.size(); ++slot)
-    if (const call_state& call = slab_.at(slot); call.phase == phase::parked && call.spec.only == node)
+    if (const call_state& call = slab_.at(slot); call.phase == phase::parked && call.spec.pinned_node == node)
       return true;
   return false;
 }
@@ -298,8 +299,8 @@ void call_manager::wake(call_state& call, time_point now, actions& out) {
   if (now < call.wake) return arm(call);
   switch (call.phase) {
     case phase::parked: {
-      const bool expected =
-          call.spec.only ? peers_.find(call.spec.only) != nullptr : service_of(call).offered_by > 0;
+      const bool expected = call.spec.pinned_node ? peers_.find(call.spec.pinned_node) != nullptr
+                                                  : service_of(call).offered_by > 0;
       if (!expected) return finish_call(call, {}, nobody_offers(view_of(call, now)), now, out);
       return start(call, now, out);
     }
@@ -334,7 +335,7 @@ void call_manager::expire(call_state& call, time_point now, actions& out) {
     if (!call.is_pinned())
       service.throttle_for(call.spec).unanswered(call.spec.traits.criticality_or_normal(),
                                                  call.records[i].started, now);
-    out.push_back(withdraw{call.attempt(i), call.records[i].node});
+    out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
     end_attempt(call, i, had_time ? balancing::outcome::failure : balancing::outcome::withdrawn, nullptr,
                 service, now);
   }
@@ -356,7 +357,7 @@ void call_manager::finish_call(call_state& call, attempt_id winner, error failur
     if (!call.states[i].under_way) continue;
     call.records[i].code = code::cancelled;
     call.records[i].note = winner ? "withdrawn: another attempt answered first" : "withdrawn: the call ended";
-    out.push_back(withdraw{call.attempt(i), call.records[i].node});
+    out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
     end_attempt(call, i, balancing::outcome::withdrawn, nullptr, service, now);
   }
   if (!winner && failure.code != code::cancelled) ++counted_.failed;

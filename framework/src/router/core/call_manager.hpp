@@ -52,7 +52,7 @@ class call_manager {
 
   call_id begin(const call_spec& spec, time_point now, actions& out);
   void cancel(call_id id, time_point now, actions& out);
-  void answered(attempt_id attempt, const answer& said, time_point now, actions& out);
+  void answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out);
   void unsent(attempt_id attempt, std::string_view why, time_point now, actions& out);
   void load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now);
 
@@ -80,11 +80,12 @@ class call_manager {
   std::span<const attempt_record> history(call_id id) const;
   std::uint32_t under_way() const { return slab_.live(); }
   const recent_calls& recent() const { return recent_; }
-  void open(tap wanted, time_point now) { recent_.open(std::move(wanted), now); }
+  void open(tap wanted, time_point now) { recent_.open_tap(std::move(wanted), now); }
 
   struct counters {
-    std::uint64_t calls = 0, attempts = 0, failovers = 0, backups = 0, hedges = 0, throttled = 0, failed = 0,
-                  budget_refusals = 0, probes = 0, probes_answered = 0, bounced = 0, misattributed = 0;
+    std::uint64_t calls = 0, attempts = 0, failovers = 0, stall_hedges = 0, hedges = 0, throttled = 0,
+                  failed = 0, budget_exhausted = 0, probes = 0, probe_responses = 0, redirects = 0,
+                  misrouted_responses = 0;
   };
   const counters& counted() const { return counted_; }
 

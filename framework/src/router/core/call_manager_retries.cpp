@@ -24,10 +24,11 @@ bool is_service_overloaded(const call_state& call, const attempt_record& last, s
     return service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0;
   };
   const auto has_tried_all = [&] {
-    return !pick_replica(call, balancing::request::again::no, service, random, now);
+    return !pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   };
   if (last.code == code::resource_exhausted && is_throttling() && has_tried_all()) return true;
-  return call.advice == rpc::advice::do_not_retry && (call.has_owner || is_throttling() || has_tried_all());
+  return call.advice == rpc::retry_advice::do_not_retry &&
+         (call.has_owner || is_throttling() || has_tried_all());
 }
 
 struct found_attempt {
@@ -46,44 +47,45 @@ found_attempt find_attempt(call_slab& among, attempt_id attempt) {
 
 // --- What comes back ----------------------------------------------------------------------------------
 
-void call_manager::answered(attempt_id attempt, const answer& said, time_point now, actions& out) {
+void call_manager::answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
   if (said.from && said.from != call->records[index].node) {
-    ++counted_.misattributed;
+    ++counted_.misrouted_responses;
     return;
   }
-  answer counted = said;
+  attempt_response counted = said;
   // Who was not asked to, and says it all the same, refuses.
-  if (said.fate == retry::attempt_outcome::bounced && call->states[index].picked.bounce_at == 0)
-    counted.fate = retry::attempt_outcome::refused;
+  if (said.outcome == retry::attempt_outcome::redirected &&
+      call->states[index].picked.redirect_threshold == 0)
+    counted.outcome = retry::attempt_outcome::rejected;
   attempt_record& record = call->records[index];
-  record.fate = counted.fate;
+  record.outcome = counted.outcome;
   record.code = counted.code;
   const attempt_state& state = call->states[index];
   service_state& service = service_of(*call);
   if (is_replica_there(state, service) &&
-      service.replicas.is(state.picked.replica, balancing::health_flag::silent))
+      service.replicas.is(state.picked.replica, balancing::health_flag::unresponsive))
     peers_.heard_from(record.node);
   note_overload(*call, index, counted, service, now);
   end_attempt(*call, index, outcome_of(counted), counted.load, service, now);
-  if (record.fate == retry::attempt_outcome::answered) {
+  if (record.outcome == retry::attempt_outcome::responded) {
     if (call->has_owner) service.owners->note(*call->spec.affinity, record.node);
     return finish_call(*call, attempt, {}, now, out);
   }
-  record.note = counted.text;
+  record.note = counted.message;
   if (call->has_owner && will_be_back(record)) return follow_owner(*call, index, said.owner, now, out);
-  if (call->spec.only && said.owner && said.owner != record.node)
+  if (call->spec.pinned_node && said.owner && said.owner != record.node)
     return finish_call(*call, {}, {code::failed_precondition, record.note}, now, out);
-  if (record.fate == retry::attempt_outcome::bounced) call->bounced = true, ++counted_.bounced;
-  if (counted.advice == rpc::advice::do_not_retry) call->advice = counted.advice;
+  if (record.outcome == retry::attempt_outcome::redirected) call->bounced = true, ++counted_.redirects;
+  if (counted.advice == rpc::retry_advice::do_not_retry) call->advice = counted.advice;
   failed(*call, index, now, out);
 }
 
 void call_manager::unsent(attempt_id attempt, std::string_view why, time_point now, actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
-  call->records[index].fate = retry::attempt_outcome::never_sent;
+  call->records[index].outcome = retry::attempt_outcome::never_sent;
   call->records[index].code = code::unavailable;
   call->records[index].note = why;
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
@@ -106,7 +108,7 @@ void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_vi
                                 actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr || call->records[index].node != node) return;
-  call->records[index].fate = retry::attempt_outcome::lost;
+  call->records[index].outcome = retry::attempt_outcome::lost;
   call->records[index].code = code::unavailable;
   call->records[index].note = why.empty() ? "connection lost after sending" : std::string(why);
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
@@ -141,7 +143,7 @@ void call_manager::failed(call_state& call, std::size_t attempt, time_point now,
     return back_up(call, now, out);
   }
   const attempt_record last = call.records[attempt];
-  switch (retry::decide(last.fate, call.spec.traits.safety)) {
+  switch (retry::decide(last.outcome, call.spec.traits.idempotency)) {
     case retry::retry_decision::at_once:
       return repeat(call, last, payment::free, now, out);
     case retry::retry_decision::free_once:
@@ -182,7 +184,7 @@ void call_manager::seek_method(call_state& call, std::size_t attempt, time_point
   if (may_find && try_fresh(call, now, out) == launched::yes) return;
   if (may_find && peers_.is_dialing()) {
     set_phase(call, phase::parked);
-    call.wake = now + settings_.affinity_patience;
+    call.wake = now + settings_.connect_wait_timeout;
     return arm(call);
   }
   finish_call(call, {}, method_missing(view_of(call, now), call.records[attempt]), now, out);
@@ -192,18 +194,18 @@ void call_manager::repeat(call_state& call, const attempt_record& last, payment 
                           actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
   if (is_service_overloaded(call, last, service_of(call), random_, now)) {
-    call.advice = rpc::advice::do_not_retry;
+    call.advice = rpc::retry_advice::do_not_retry;
     return finish_call(call, {}, told_not_to_retry(view_of(call, now), last), now, out);
   }
-  if (call.advice == rpc::advice::do_not_retry && by == payment::first_free) by = payment::budget;
+  if (call.advice == rpc::retry_advice::do_not_retry && by == payment::first_free) by = payment::budget;
   if (by != payment::free) {
     if (!pay_for_repeat(call, last, by, now, out)) return;
-  } else if (last.fate == retry::attempt_outcome::never_sent && call.unsent < 100) {
+  } else if (last.outcome == retry::attempt_outcome::never_sent && call.unsent < 100) {
     ++call.unsent;
   }
   const bool immediate = !call.has_owner && (by == payment::free || call.failovers == 1);
   if (immediate && try_fresh(call, now, out) == launched::yes) return;
-  if (!pick_replica(call, balancing::request::again::last_resort, service_of(call), random_, now))
+  if (!pick_replica(call, balancing::pick_args::reuse_policy::last_resort, service_of(call), random_, now))
     return park(call, now, out);
   wait_to_repeat(call, last, by, now);
 }
@@ -212,7 +214,7 @@ bool call_manager::pay_for_repeat(call_state& call, const attempt_record& last, 
                                   actions& out) {
   service_state& service = service_of(call);
   const bool suspected = call.lost() >= lost_suspected;
-  if (call.reached() >= service.repeating.attempts_max || call.lost() > lost_suspected) {
+  if (call.reached() >= service.repeating.max_attempts || call.lost() > lost_suspected) {
     const auto why = suspected ? ends_replicas : attempts_used;
     finish_call(call, {}, why(view_of(call, now), last), now, out);
     return false;
@@ -220,7 +222,7 @@ bool call_manager::pay_for_repeat(call_state& call, const attempt_record& last, 
   if (by == payment::first_free && call.free == call_state::free_failover::unused) {
     call.free = call_state::free_failover::used;
   } else if (!service.budget.spend(now)) {
-    ++counted_.budget_refusals;
+    ++counted_.budget_exhausted;
     finish_call(call, {}, budget_empty(view_of(call, now), last), now, out);
     return false;
   }

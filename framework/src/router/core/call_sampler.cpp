@@ -8,7 +8,7 @@ namespace troupe::router {
 
 namespace {
 
-void describe(remembered_attempt& into, const call_state& call, std::size_t attempt,
+void describe(recorded_attempt& into, const call_state& call, std::size_t attempt,
               const service_state& service, const node_table& nodes) {
   const attempt_state& state = call.states[attempt];
   into.id = call.attempt(attempt);
@@ -22,12 +22,13 @@ void describe(remembered_attempt& into, const call_state& call, std::size_t atte
   }
   into.terms.clear();
   if (state.terms)
-    for (std::size_t t = 0; t < balancing::score_terms; ++t) {
+    for (std::size_t t = 0; t < balancing::score_term_count; ++t) {
       const auto which = static_cast<balancing::score_term>(t);
       into.terms.push_back({to_string(which), (*state.terms)[t], weight_of(service.balancing.weight, which)});
     }
   into.candidates = state.picked.candidates;
-  into.runner_up = std::isfinite(state.picked.runner_up) ? static_cast<double>(state.picked.runner_up) : 0;
+  into.runner_up_score =
+      std::isfinite(state.picked.runner_up_score) ? static_cast<double>(state.picked.runner_up_score) : 0;
 }
 
 }  // namespace
@@ -41,9 +42,9 @@ void note_terms(call_state& call, std::size_t attempt, service_state& service) {
 std::optional<recent_call::reason> worth_remembering(const call_state& call, attempt_id winner, code ended_as,
                                                      const service_state& service, time_point now) {
   if (!winner && ended_as != code::cancelled) return recent_call::reason::failed;
-  if (call.records.size() > (call.bounced ? 2u : 1u)) return recent_call::reason::repeated;
-  if (winner && call.records.back().code != code::ok) return recent_call::reason::declined;
-  if (!call.spec.goes_on.empty()) return recent_call::reason::handed_over;
+  if (call.records.size() > (call.bounced ? 2u : 1u)) return recent_call::reason::retried;
+  if (winner && call.records.back().code != code::ok) return recent_call::reason::error_response;
+  if (!call.spec.resumption.empty()) return recent_call::reason::resumed;
   const duration usual = service.replicas.p99_round_trip(call.group());
   if (usual > 0s && now - call.began > usual) return recent_call::reason::slow;
   if (call.sampled) return recent_call::reason::sampled;
@@ -61,18 +62,19 @@ void remember(recent_calls& kept, recent_call::reason why, const call_state& cal
   else
     into.method = call.spec.method_name;
   into.policy = call.has_owner ? rpc::owner_policy : service.policy->name();
-  into.safety = call.spec.traits.safety;
-  into.pinned = static_cast<bool>(call.spec.only);
-  into.began = call.began;
-  into.age = call.spec.age;
-  into.took = now - call.began;
-  into.allowed = call.spec.deadline - call.began;
+  into.idempotency = call.spec.traits.idempotency;
+  into.pinned = static_cast<bool>(call.spec.pinned_node);
+  into.started = call.began;
+  into.chain_age = call.spec.chain_age;
+  into.elapsed = now - call.began;
+  into.timeout = call.spec.deadline - call.began;
   into.code = winner ? call.records[call_state::index_of(winner)].code : failure.code;
-  into.text = failure.text;
-  into.goes_on = call.spec.goes_on;
-  into.count = call.records.size();
-  if (into.tries.size() < into.count) into.tries.resize(into.count);
-  for (std::size_t i = 0; i < into.count; ++i) describe(into.tries[i], call, i, service, nodes);
+  into.message = failure.message;
+  into.resumption = call.spec.resumption;
+  into.attempt_count = call.records.size();
+  if (into.attempt_storage.size() < into.attempt_count) into.attempt_storage.resize(into.attempt_count);
+  for (std::size_t i = 0; i < into.attempt_count; ++i)
+    describe(into.attempt_storage[i], call, i, service, nodes);
 }
 
 }  // namespace troupe::router

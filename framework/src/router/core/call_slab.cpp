@@ -2,7 +2,7 @@
 
 namespace troupe::router {
 
-call_slab::call_slab(std::uint32_t calls_max) : calls_max_(calls_max) { calls_.emplace_back(); }
+call_slab::call_slab(std::uint32_t max_calls) : calls_max_(max_calls) { calls_.emplace_back(); }
 
 void call_slab::renew(std::uint32_t slot) {
   call_state& call = calls_[slot];
@@ -14,7 +14,7 @@ void call_slab::renew(std::uint32_t slot) {
   call.free = call_state::free_failover::unused;
   call.backup = call_state::backup::none;
   call.hedge = call_state::hedge::none;
-  call.advice = rpc::advice::may_retry;
+  call.advice = rpc::retry_advice::may_retry;
   call.marks = 0;
   call.records.clear();
   call.states.clear();

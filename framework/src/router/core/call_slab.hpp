@@ -13,8 +13,8 @@ namespace troupe::router {
 
 class call_slab {
  public:
-  /// Slot 0 is for calls that end at once for lack of a slot; so `calls_max` - 1 can be under way.
-  explicit call_slab(std::uint32_t calls_max);
+  /// Slot 0 is for calls that end at once for lack of a slot; so `max_calls` - 1 can be under way.
+  explicit call_slab(std::uint32_t max_calls);
 
   /// A fresh call in a free slot, parked; null when all are taken.
   call_state* acquire();

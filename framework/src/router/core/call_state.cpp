@@ -11,7 +11,7 @@ std::uint32_t call_state::reached() const {
 std::uint32_t call_state::lost() const {
   std::uint32_t sum = 0;
   for (std::size_t i = 0; i < records.size(); ++i)
-    sum += !states[i].under_way && records[i].fate == retry::attempt_outcome::lost &&
+    sum += !states[i].under_way && records[i].outcome == retry::attempt_outcome::lost &&
            records[i].code == code::unavailable;
   return sum;
 }
@@ -28,7 +28,8 @@ std::size_t call_state::open(const balancing::picked_replica& picked, node_id no
   record.node = node;
   record.score = picked.score;
   record.started = record.ended = now;
-  record.fate = retry::attempt_outcome::lost;  // until something better is known, it may have been executed
+  // Until something better is known, it may have been executed.
+  record.outcome = retry::attempt_outcome::lost;
   states.push_back({picked, true, {}});
   marks |= mark_of(node);
   ++outstanding;

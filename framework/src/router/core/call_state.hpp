@@ -32,13 +32,13 @@ struct attempt_state {
   bool under_way = false;
   std::optional<balancing::term_values> terms;  // of the score at the pick, where they were worth computing
   bool excused =
-      false;  // refused by a replica that will be back, or lacks the method: not one of `attempts_max`
+      false;  // refused by a replica that will be back, or lacks the method: not one of `max_attempts`
 };
 
 struct call_state {
   static constexpr std::uint32_t attempts_recorded_max = 15;  // four bits of the attempt id
   static constexpr std::uint32_t uncounted_recorded_max =
-      attempts_recorded_max - retry::options::attempts_bound;
+      attempts_recorded_max - retry::options::max_attempts_limit;
 
   call_id id;
   call_spec spec;
@@ -56,7 +56,7 @@ struct call_state {
   enum class free_failover : bool { unused, used } free = free_failover::unused;
   enum class backup : std::uint8_t { none, wanted, made } backup = backup::none;
   enum class hedge : std::uint8_t { none, awaited, settled } hedge = hedge::none;
-  rpc::advice advice = rpc::advice::may_retry;
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;
   std::size_t waiting_bytes = 0;  // parked as every connection was full: its parameters
   std::uint64_t marks = 0;  // of the nodes of its attempts: a scan for a node's calls skips most others by it
   std::vector<attempt_record> records;  // parallel to `states`
@@ -72,14 +72,14 @@ struct call_state {
   /// The method as replicas advertise it.
   std::uint64_t method_key() const { return method_set::key_of(spec.method); }
   /// One replica alone may execute it: what that one says tells nothing of the service.
-  bool is_pinned() const { return spec.only || has_owner; }
+  bool is_pinned() const { return spec.pinned_node || has_owner; }
   /// False where it certainly has no attempt on `node`; true now and then where it has none either.
   bool may_have_attempt_on(node_id node) const { return (marks & mark_of(node)) != 0; }
-  /// Whether the attempt is one of those that retry::options::attempts_max bounds: it reached a replica, or
+  /// Whether the attempt is one of those that retry::options::max_attempts bounds: it reached a replica, or
   /// may have.
   bool counts(std::size_t index) const {
-    return records[index].fate != retry::attempt_outcome::never_sent &&
-           records[index].fate != retry::attempt_outcome::bounced && !states[index].excused;
+    return records[index].outcome != retry::attempt_outcome::never_sent &&
+           records[index].outcome != retry::attempt_outcome::redirected && !states[index].excused;
   }
   /// Attempts that count.
   std::uint32_t reached() const;

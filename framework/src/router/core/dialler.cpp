@@ -53,7 +53,8 @@ void dialler::retire(node_state& node) {
 
 void dialler::begin_backoff(node_state& node, time_point now) {
   const auto doublings = std::min(node.dials_failed, 20u);
-  const duration longest = std::min(redial_min * (std::int64_t{1} << doublings), settings_.redial_max);
+  const duration longest =
+      std::min(redial_min * (std::int64_t{1} << doublings), settings_.max_reconnect_backoff);
   const double share = random_.between(.5, 1);
   set_link(node, link_state::broken);
   node.dial_at = now + duration{static_cast<duration::rep>(static_cast<double>(longest.count()) * share)};

@@ -11,7 +11,7 @@ std::string many(std::uint64_t count, const char* what) {
 }
 
 std::string reason_of(const attempt_record& last) {
-  return last.note.empty() ? std::string(to_string(last.fate)) : last.note;
+  return last.note.empty() ? std::string(to_string(last.outcome)) : last.note;
 }
 
 std::string label(node_id id, const node_table& nodes) {
@@ -34,7 +34,8 @@ std::string known_replicas(const failure_view& view) {
   std::uint32_t suspected = 0;
   std::string broken;
   for (const auto& [id, node] : view.nodes) {
-    if (node.find(view.call.spec.service) == nullptr || (view.call.spec.only && id != view.call.spec.only))
+    if (node.find(view.call.spec.service) == nullptr ||
+        (view.call.spec.pinned_node && id != view.call.spec.pinned_node))
       continue;
     ++all;
     suspected += node.suspected || node.silent;
@@ -49,7 +50,7 @@ std::string known_replicas(const failure_view& view) {
                      std::to_string(connected) + " connected";
   if (suspected > 0) text += ", " + std::to_string(suspected) + " silent or suspected";
   if (const auto able = view.service().availability.only_with(view.call.method_key());
-      !able.empty() && !view.call.spec.only)
+      !able.empty() && !view.call.spec.pinned_node)
     text += ", " + std::to_string(able.size()) + " with this method";
   if (!broken.empty()) text += " (" + broken + ")";
   return text + ".";
@@ -60,7 +61,7 @@ std::string known_replicas(const failure_view& view) {
 error nobody_offers(const failure_view& view) {
   const std::string& name = view.service().name;
   const std::string waited = time_since_begun(view);
-  if (const node_id only = view.call.spec.only)
+  if (const node_id only = view.call.spec.pinned_node)
     return {code::unavailable, "The call to " + name + " is for " + label(only, view.nodes) +
                                    " alone, which " +
                                    (view.nodes.find(only) == nullptr ? "is not there" : "does not serve it") +
@@ -85,7 +86,7 @@ error nobody_offers(const failure_view& view) {
 }
 
 error nobody_reachable(const failure_view& view) {
-  const node_id only = view.call.spec.only;
+  const node_id only = view.call.spec.pinned_node;
   const auto* const node = only ? view.nodes.find(only) : nullptr;
   const bool is_offered =
       only ? node != nullptr && node->find(view.call.spec.service) != nullptr : view.service().offered_by > 0;
@@ -115,8 +116,8 @@ error throttled(const failure_view& view) {
 
 error too_many_calls(std::uint32_t under_way) {
   return {code::resource_exhausted, many(under_way, "call") +
-                                        " are under way on this node, as many as it may have (calls_max). "
-                                        "Wait for answers before calling again, or raise calls_max."};
+                                        " are under way on this node, as many as it may have (max_calls). "
+                                        "Wait for answers before calling again, or raise max_calls."};
 }
 
 error out_of_time(const failure_view& view) {
@@ -130,7 +131,7 @@ error out_of_time(const failure_view& view) {
 
 error still_refused(const failure_view& view) {
   // The sentence names the service, because handlers pass such errors on to their own callers.
-  const auto execution = view.call.spec.goes_on.empty()
+  const auto execution = view.call.spec.resumption.empty()
                              ? "The call to " + view.service().name + " was not executed. "
                              : "The stream had already started and could not be resumed. ";
   return {code::unavailable,
@@ -149,7 +150,7 @@ error not_repeated(const failure_view& view, const attempt_record& last) {
           what_came_last(view, last) +
               ", after the request had been sent; not repeated: the method is not declared "
               "safe. It may or may not have been executed. If repeating is harmless, declare "
-              "$Troupe.safety(idempotent) in the IDL."};
+              "$Troupe.idempotency(idempotent) in the IDL."};
 }
 
 error attempts_used(const failure_view& view, const attempt_record& last) {

@@ -21,10 +21,10 @@ duration latest_backup_after(const call_state& call, const service_state& servic
 duration stall_after(const options& settings, const call_state& call, const service_state& service,
                      time_point since) {
   const duration p99 = service.replicas.p99_round_trip(call.group());
-  const duration usual =
-      p99 > 0s ? duration{static_cast<duration::rep>(static_cast<double>(p99.count()) * settings.stall_p99s)}
-               : settings.stall_unknown;
-  return std::min(std::max(usual, settings.stall_min), latest_backup_after(call, service, since));
+  const duration usual = p99 > 0s ? duration{static_cast<duration::rep>(static_cast<double>(p99.count()) *
+                                                                        settings.stall_hedge_p99_multiplier)}
+                                  : settings.default_stall_hedge_delay;
+  return std::min(std::max(usual, settings.min_stall_hedge_delay), latest_backup_after(call, service, since));
 }
 
 bool is_long_work(const call_state& call, const service_state& service, duration lately, time_point now) {
@@ -52,7 +52,9 @@ bool had_enough_time(const call_state& call, std::size_t attempt, const service_
 first_look first_look_at(const options& settings, const call_state& call, const service_state& service,
                          time_point now) {
   if (call.has_owner) return {};
-  if (!retry::may_overlap(call.spec.traits.safety) || call.spec.traits.backup == rpc::backing::off) return {};
+  if (!retry::may_overlap(call.spec.traits.idempotency) ||
+      call.spec.traits.hedge_on_stall == rpc::stall_hedging::off)
+    return {};
   const time_point stalled = now + stall_after(settings, call, service, now);
   if (call.spec.traits.hedge == rpc::hedging::off || call.hedge == call_state::hedge::settled)
     return {stalled};

@@ -10,9 +10,9 @@
 
 namespace troupe::router {
 
-/// After how long an attempt that began at `since` has stalled: clamp(stall_p99s * p99, stall_min, a third of
-/// what remains), stall_unknown in place of the first where no round trip was measured; at least a tick of
-/// the timer wheel.
+/// After how long an attempt that began at `since` has stalled: clamp(stall_hedge_p99_multiplier * p99,
+/// min_stall_hedge_delay, a third of what remains), default_stall_hedge_delay in place of the first where no
+/// round trip was measured; at least a tick of the timer wheel.
 duration stall_after(const options& settings, const call_state& call, const service_state& service,
                      time_point since);
 

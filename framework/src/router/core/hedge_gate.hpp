@@ -19,7 +19,7 @@ namespace troupe::router {
 
 class hedge_gate {
  public:
-  hedge_gate(const retry::budget_terms& terms, time_point now) : budget_(terms, now) {}
+  hedge_gate(const retry::budget_params& terms, time_point now) : budget_(terms, now) {}
 
   /// A call of the service began.
   void earn(time_point now) { budget_.earn(now); }

@@ -26,16 +26,16 @@ bool may_be_answered(const call_state& call, node_id apart, const node_table& no
 // more: it may be the call that silences them.
 bool may_reach_another(const call_state& call, const service_state& service, const node_table& nodes) {
   const auto reached = call.reached();
-  const auto most = service.repeating.attempts_max;
+  const auto most = service.repeating.max_attempts;
   if (reached < most) return true;
-  const bool has_one_more = most > 1 && most < retry::options::attempts_bound;
+  const bool has_one_more = most > 1 && most < retry::options::max_attempts_limit;
   return reached == most && has_one_more && !may_be_answered(call, {}, nodes);
 }
 
 /// Picks a replica that the call has not tried, and pays for the attempt from the retry budget.
 parallel_attempt pick_within_budget(const call_state& call, service_state& service, random_source& random,
                                     time_point now) {
-  const auto picked = pick_replica(call, balancing::request::again::no, service, random, now);
+  const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   if (picked && !service.budget.spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
 }
@@ -45,9 +45,10 @@ parallel_attempt pick_within_budget(const call_state& call, service_state& servi
 parallel_attempt plan_backup(const options& settings, call_state& call, service_state& service,
                              const node_table& nodes, random_source& random, time_point now) {
   call.wake = never;
-  if (!may_reach_another(call, service, nodes) || call.advice != rpc::advice::may_retry) return {};
+  if (!may_reach_another(call, service, nodes) || call.advice != rpc::retry_advice::may_retry) return {};
   const auto planned = pick_within_budget(call, service, random, now);
-  call.wake = now + (planned.replica ? stall_after(settings, call, service, now) : settings.stall_min);
+  call.wake =
+      now + (planned.replica ? stall_after(settings, call, service, now) : settings.min_stall_hedge_delay);
   if (planned.replica) call.backup = call_state::backup::made;
   return planned;
 }
@@ -59,7 +60,7 @@ parallel_attempt plan_hedge(const options& settings, call_state& call, service_s
                                   [](const attempt_state& each) { return each.under_way; });
   const time_point since = call.records[static_cast<std::size_t>(first - call.states.begin())].started;
   call.wake = std::max(now + timer_wheel::tick, since + stall_after(settings, call, service, since));
-  if (call.reached() >= service.repeating.attempts_max || !service.hedges.is_open(service.offered_by, now))
+  if (call.reached() >= service.repeating.max_attempts || !service.hedges.is_open(service.offered_by, now))
     return {};
   const auto planned = pick_within_budget(call, service, random, now);
   if (planned.replica) service.hedges.spend(now);
@@ -67,7 +68,7 @@ parallel_attempt plan_hedge(const options& settings, call_state& call, service_s
 }
 
 bool needs_backup(const call_state& call, node_id node, const node_table& nodes) {
-  if (call.phase != phase::under_way || !retry::may_overlap(call.spec.traits.safety)) return false;
+  if (call.phase != phase::under_way || !retry::may_overlap(call.spec.traits.idempotency)) return false;
   if (!call.may_have_attempt_on(node)) return false;
   bool is_on_node = false;
   for (std::size_t i = 0; i < call.states.size(); ++i)

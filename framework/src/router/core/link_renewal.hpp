@@ -17,8 +17,10 @@ class link_renewal {
   /// Never due.
   link_renewal() = default;
   /// For a link that was established at `now`.
-  link_renewal(duration age_max, duration validity, time_point now)
-      : too_old_at_(now + age_max), retry_at_(too_old_at_), threshold_(threshold_after(validity)) {}
+  link_renewal(duration max_connection_age, duration validity, time_point now)
+      : too_old_at_(now + max_connection_age),
+        retry_at_(too_old_at_),
+        threshold_(threshold_after(validity)) {}
 
   bool is_too_old(time_point now) const { return now >= too_old_at_; }
   /// Whether to dial now.

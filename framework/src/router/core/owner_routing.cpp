@@ -13,9 +13,9 @@ namespace {
 /// One that has not been asked; but rather one again than one that may not answer.
 std::optional<balancing::picked_replica> pick_informant(const call_state& call, service_state& service,
                                                         random_source& random, time_point now) {
-  const auto fresh = pick_replica(call, balancing::request::again::no, service, random, now);
+  const auto fresh = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   if (fresh && !service.replicas.is(fresh->replica, balancing::health_flag::draining) &&
-      !service.replicas.is(fresh->replica, balancing::health_flag::silent))
+      !service.replicas.is(fresh->replica, balancing::health_flag::unresponsive))
     return fresh;
   return service.replicas.pick(*service.policy, {.group = call.group()}, random, now);
 }
@@ -48,12 +48,12 @@ owner_route route_to_owner(const call_state& call, service_state& service, peer_
     if (service.windowed) peers.subsets().reach_out(*owner, now, out);
     if (owner->congested || (owner->is_dialled_first() && now < call.began + patience))
       return {.replica = std::nullopt, .waits_for_connection = true};
-    picked = service.replicas.pick(*service.policy, {.group = call.group(), .only = owner->self.node}, random,
-                                   now);
+    picked = service.replicas.pick(*service.policy, {.group = call.group(), .pinned_node = owner->self.node},
+                                   random, now);
     if (picked) picked->candidates = 0;  // there was no choice
   }
   if (!picked) picked = pick_informant(call, service, random, now);
-  if (picked) picked->bounce_at = 0;
+  if (picked) picked->redirect_threshold = 0;
   return {.replica = picked};
 }
 

@@ -68,7 +68,7 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
   remove_unoffered(node, view, now);
   for (const node_view::service& offered : view.services) {
     const service_ref service = services_.intern(offered.name);
-    balancing::replica_facts facts;
+    balancing::replica_info facts;
     facts.node = node.self.node;
     facts.name = view.name;
     facts.address = view.address;
@@ -98,7 +98,7 @@ void peer_manager::remove_unoffered(node_state& node, const node_view& view, tim
   });
 }
 
-void peer_manager::add_replica(node_state& node, service_ref ref, balancing::replica_facts facts,
+void peer_manager::add_replica(node_state& node, service_ref ref, balancing::replica_info facts,
                                time_point now, actions& out) {
   service_state& service = services_[ref];
   node_state::replica added{ref, service.replicas.add(std::move(facts))};

@@ -70,7 +70,7 @@ class peer_manager {
   void take_view(node_state& node, const node_view& view);
   void update_replicas(node_state& node, const node_view& view, time_point now, actions& out);
   void remove_unoffered(node_state& node, const node_view& view, time_point now);
-  void add_replica(node_state& node, service_ref ref, balancing::replica_facts facts, time_point now,
+  void add_replica(node_state& node, service_ref ref, balancing::replica_info facts, time_point now,
                    actions& out);
   void remove_replicas(node_state& node);
 

@@ -19,8 +19,8 @@ std::string two_digits(double score) {
 
 }  // namespace
 
-std::string recent_call::why_chosen(std::size_t attempt) const {
-  const remembered_attempt& tried = tries[attempt];
+std::string recent_call::pick_reason(std::size_t attempt) const {
+  const recorded_attempt& tried = attempt_storage[attempt];
   if (pinned) return "the call was pinned to it";
   if (policy == rpc::owner_policy)
     return tried.candidates == 0 ? "taken for the key's owner" : "asked who the owner is";
@@ -29,27 +29,27 @@ std::string recent_call::why_chosen(std::size_t attempt) const {
   const std::string many = std::to_string(tried.candidates);
   if (policy != to_string(balancing::policy_kind::dynamic_score)) return policy + " among " + many;
   if (tried.record.score < 0) return "on trial, as little is known of it, among " + many;
-  const std::string next = tried.runner_up > 0 ? ", next " + two_digits(tried.runner_up) : "";
+  const std::string next = tried.runner_up_score > 0 ? ", next " + two_digits(tried.runner_up_score) : "";
   // Scores next to the lowest share its calls.
-  const bool lowest = tried.runner_up <= 0 || tried.record.score <= tried.runner_up;
+  const bool lowest = tried.runner_up_score <= 0 || tried.record.score <= tried.runner_up_score;
   return (lowest ? "lowest of " : "next to the lowest of ") + many + " scores" + next;
 }
 
-std::string recent_call::what_followed(std::size_t attempt) const {
-  const attempt_record* next = attempt + 1 < count ? &tries[attempt + 1].record : nullptr;
-  return sequel_text(tries[attempt].record, next, safety);
+std::string recent_call::next_step(std::size_t attempt) const {
+  const attempt_record* next = attempt + 1 < attempt_count ? &attempt_storage[attempt + 1].record : nullptr;
+  return sequel_text(attempt_storage[attempt].record, next, idempotency);
 }
 
 std::string_view to_string(recent_call::reason value) {
   switch (value) {
     case recent_call::reason::failed:
       return "failed";
-    case recent_call::reason::repeated:
-      return "took several attempts";
-    case recent_call::reason::declined:
-      return "answered with an error";
-    case recent_call::reason::handed_over:
-      return "goes on with a stream";
+    case recent_call::reason::retried:
+      return "multiple attempts";
+    case recent_call::reason::error_response:
+      return "error response";
+    case recent_call::reason::resumed:
+      return "resumed stream";
     case recent_call::reason::slow:
       return "slow";
     case recent_call::reason::sampled:
@@ -62,12 +62,12 @@ std::string_view to_string(recent_call::reason value) {
 
 recent_call& recent_calls::add(recent_call::reason why) {
   recent_call& place = kept_[static_cast<std::size_t>(why)].add();
-  place.kept_for = why;
-  place.order = ++added_;
+  place.record_reason = why;
+  place.sequence = ++added_;
   return place;
 }
 
-void recent_calls::open(tap wanted, time_point now) {
+void recent_calls::open_tap(tap wanted, time_point now) {
   constexpr std::size_t taps_max = 16;
   std::erase_if(taps_, [now](const auto& each) { return each.second <= now; });
   if (taps_.size() < taps_max || taps_.contains(wanted)) taps_[std::move(wanted)] = tapped_until_ = now + 2s;
@@ -77,7 +77,8 @@ bool recent_calls::matches_tap(std::string_view service, std::string_view method
                                time_point now) const {
   return std::any_of(taps_.begin(), taps_.end(), [&](const auto& each) {
     const auto& [wanted, until] = each;
-    return now < until && took >= wanted.slower && (wanted.service.empty() || wanted.service == service) &&
+    return now < until && took >= wanted.min_duration &&
+           (wanted.service.empty() || wanted.service == service) &&
            (wanted.method.empty() || wanted.method == method);
   });
 }
@@ -89,7 +90,8 @@ std::vector<const recent_call*> recent_calls::collect(Which which) const {
     kept.for_each([&](const recent_call& each) {
       if (which(each)) found.push_back(&each);
     });
-  std::sort(found.begin(), found.end(), [](const auto* a, const auto* b) { return a->order < b->order; });
+  std::sort(found.begin(), found.end(),
+            [](const auto* a, const auto* b) { return a->sequence < b->sequence; });
   return found;
 }
 
@@ -105,13 +107,13 @@ std::vector<const recent_call*> recent_calls::list(std::string_view service, std
   return found;
 }
 
-std::vector<const recent_call*> recent_calls::of_trace(const rpc::trace_context& which) const {
+std::vector<const recent_call*> recent_calls::find_by_trace(const rpc::trace_context& which) const {
   return collect(
       [&](const recent_call& each) { return each.trace.high == which.high && each.trace.low == which.low; });
 }
 
 std::vector<const recent_call*> recent_calls::since(std::uint64_t order, std::size_t most) const {
-  auto found = collect([&](const recent_call& each) { return each.order > order; });
+  auto found = collect([&](const recent_call& each) { return each.sequence > order; });
   if (found.size() > most) found.resize(most);
   return found;
 }

@@ -8,11 +8,11 @@ void update_replica_health(const node_state& node, service_table& services) {
     balancing::replica_set& replicas = services[replica.service].replicas;
     replicas.set(replica.index, health_flag::unreachable, !node.takes_calls());
     replicas.set(replica.index, health_flag::draining, node.status == node_status::draining);
-    replicas.set(replica.index, health_flag::silent, node.silent);
+    replicas.set(replica.index, health_flag::unresponsive, node.silent);
     replicas.set(replica.index, health_flag::suspected, node.suspected);
     replicas.set(replica.index, health_flag::degraded, node.degraded);
-    replicas.set(replica.index, health_flag::outside, replica.is_outside());
-    replicas.set(replica.index, health_flag::mute, node.probes == probes::ignored);
+    replicas.set(replica.index, health_flag::outside_aperture, replica.is_outside());
+    replicas.set(replica.index, health_flag::no_load_probes, node.probes == probes::ignored);
   }
 }
 

@@ -63,7 +63,7 @@ class router_core {
   /// Every attempt under way on it is lost; a new dial follows after a backoff while it is needed.
   void link_down(node_id node, std::string_view why, time_point now, actions& out);
   /// The link took as much as it may hold: no new attempts until `congested::no`. When every link that is
-  /// up is congested, calls wait, up to options::waiting_bytes_max, and end as RESOURCE_EXHAUSTED beyond.
+  /// up is congested, calls wait, up to options::max_pending_bytes, and end as RESOURCE_EXHAUSTED beyond.
   enum class congested : bool { no, yes };
   void link_congested(node_id node, congested is, time_point now, actions& out);
   /// Any frame arrived from the node (an answer or a keep-alive): it is not silent.
@@ -86,14 +86,14 @@ class router_core {
 
   // --- Calls ---------------------------------------------------------------------------------------
 
-  /// At most options::calls_max - 1 at once: beyond, the call ends at once as RESOURCE_EXHAUSTED.
+  /// At most options::max_calls - 1 at once: beyond, the call ends at once as RESOURCE_EXHAUSTED.
   call_id begin(const call_spec& spec, time_point now, actions& out) {
     return calls_.begin(spec, advance_clock(now), out);
   }
   /// The call ends as CANCELLED, with its `finish`. Of a call that has ended: nothing.
   void cancel(call_id call, time_point now, actions& out) { calls_.cancel(call, advance_clock(now), out); }
   /// Of an attempt that nobody waits for any more, or by another node than was asked: nothing.
-  void answered(attempt_id attempt, const answer& said, time_point now, actions& out) {
+  void answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out) {
     calls_.answered(attempt, said, advance_clock(now), out);
   }
   /// A probe's answer. Of a replica that is not there any more: nothing.
@@ -110,8 +110,8 @@ class router_core {
   void tick(time_point now, actions& out);
   time_point next_deadline() const;
 
-  /// Where a call's slot is: dense, reused, below options::calls_max. For the actor's own tables. Slot 0 is
-  /// shared by the calls that ended at once because calls_max was reached.
+  /// Where a call's slot is: dense, reused, below options::max_calls. For the actor's own tables. Slot 0 is
+  /// shared by the calls that ended at once because max_calls was reached.
   static std::uint32_t slot_of(call_id call) { return call_slab::slot_of(call); }
   static call_id call_of(attempt_id attempt) { return call_state::call_of(attempt); }
   /// Of a call under way, or of one that ended since the actor's last call in here; else empty.

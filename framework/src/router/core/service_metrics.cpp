@@ -10,9 +10,9 @@ void service_metrics::count(const call_state& call, code how, time_point now) {
     const auto& picked = call.states[i].picked;
     if (picked.replica >= replicas_.size()) replicas_.resize(picked.replica + 1);
     auto& at = replicas_[picked.replica];
-    if (picked.life < at.life) continue;  // that replica has gone
-    if (picked.life > at.life) at = {picked.life, {}};
-    ++at.ended[static_cast<std::size_t>(call.records[i].fate)];
+    if (picked.generation < at.life) continue;  // that replica has gone
+    if (picked.generation > at.life) at = {picked.generation, {}};
+    ++at.ended[static_cast<std::size_t>(call.records[i].outcome)];
   }
 }
 

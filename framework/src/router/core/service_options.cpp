@@ -13,7 +13,7 @@ namespace {
 constexpr std::array of_service = {
     option_of<&service_options::policy>("policy", one_of(balancing::policy_names),
                                         "How its replicas are chosen, whatever its interface declares."),
-    option_of<&service_options::aperture>("aperture", at_least(0).in("replicas"),
+    option_of<&service_options::aperture>("aperture", at_least(0).with_unit("replicas"),
                                           "That this node keeps links to, and chooses among; 0: all."),
 };
 
@@ -33,11 +33,11 @@ const option* find_term(std::string_view term) {
 }
 
 error no_option(std::string_view name) {
-  auto names = names_for_services();
+  auto names = settable_option_names();
   names.emplace_back("weights");
   return wrong(
       "'" + std::string(name) +
-      "' means nothing of a service; there are policy, weights, aperture, and options of balance and "
+      "' means nothing of a service; there are policy, weights, aperture, and options of balancing and "
       "retry" +
       did_you_mean(name, {names.begin(), names.end()}));
 }
@@ -55,7 +55,7 @@ bool changed(const option_list<Struct>& list, Struct& object, const option_setti
 bool changed(balancing::options& in, const option_setting& of, result<void>& problem) {
   return changed(balancing::options::list(), in, of, problem) ||
          changed(balancing::weights::list(), in.weight, of, problem) ||
-         changed(balancing::ejection_options::list(), in.ejection, of, problem);
+         changed(balancing::outlier_detection_options::list(), in.outlier_detection, of, problem);
 }
 
 bool changed(retry::options& in, const option_setting& of, result<void>& problem) {
@@ -78,19 +78,19 @@ void append_names(std::string_view list, std::span<const option> options, std::v
 
 option_list<service_options> service_options::list() { return {"service", of_service}; }
 
-std::vector<std::string> names_for_services() {
+std::vector<std::string> settable_option_names() {
   std::vector<std::string> names;
   for (const auto& each : of_service) names.emplace_back(each.name);
   for (const auto& each : balancing::weights::list().options) names.emplace_back(each.name);
-  append_names("balance.weight", balancing::weights::list().options, names);
-  append_names("balance.ejection", balancing::ejection_options::list().options, names);
-  append_names("balance", balancing::options::list().options, names);
+  append_names("balancing.weight", balancing::weights::list().options, names);
+  append_names("balancing.outlier_detection", balancing::outlier_detection_options::list().options, names);
+  append_names("balancing", balancing::options::list().options, names);
   append_names("retry", retry::options::list().options, names);
   return names;
 }
 
 result<void> service_options::set(std::string_view written, std::string_view value) {
-  const auto name = option_name(written);
+  const auto name = normalize_option_name(written);
   if (name == "policy") {
     const auto kind = balancing::parse_policy_kind(value);
     if (!kind) return kind.error();
@@ -113,17 +113,17 @@ result<void> service_options::set(std::string_view written, std::string_view val
   option_setting one{name, std::string(value)};
   result<void> problem;
   if (!changed(balancing, one, problem) && !changed(repeating, one, problem)) return no_option(written);
-  if (problem) changes.push_back(std::move(one));
+  if (problem) overrides.push_back(std::move(one));
   return problem;
 }
 
-result<balancing::options> service_options::over(const balancing::options& of_all) const {
-  const auto changed = with_changes(of_all, changes);
+result<balancing::options> service_options::apply_to(const balancing::options& of_all) const {
+  const auto changed = with_changes(of_all, overrides);
   return changed ? with_weights(*changed, weights) : changed;
 }
 
-result<retry::options> service_options::over(const retry::options& of_all) const {
-  auto changed = with_changes(of_all, changes);
+result<retry::options> service_options::apply_to(const retry::options& of_all) const {
+  auto changed = with_changes(of_all, overrides);
   if (!changed) return changed;
   if (const auto sound = changed->validate(); !sound) return sound.error();
   return changed;
@@ -155,11 +155,11 @@ result<named_service_options> parse_service_options(std::string_view text) {
   named_service_options read{line->service, {}};
   for (const auto& each : line->settings)
     if (const auto done = read.options.set(each.name, each.value); !done)
-      return wrong("service " + read.service + ": " + done.error().text);
+      return wrong("service " + read.service + ": " + done.error().message);
   return read;
 }
 
-std::string to_text(const named_service_options& of) {
+std::string format_service_options(const named_service_options& of) {
   std::string text;
   if (of.options.policy) text.append(",policy=").append(to_string(*of.options.policy));
   if (of.options.aperture) text.append(",aperture=").append(std::to_string(*of.options.aperture));
@@ -168,7 +168,7 @@ std::string to_text(const named_service_options& of) {
     const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), setting.weight).ptr;
     text.append(",").append(setting.term).append("=").append(digits.data(), end);
   }
-  for (const auto& [name, value] : of.options.changes)
+  for (const auto& [name, value] : of.options.overrides)
     text.append(",").append(name).append("=").append(value);
   if (!text.empty()) text.erase(0, 1);
   return of.service + ":" + text;

@@ -60,15 +60,15 @@ struct service_state {
   /// `settings` must be valid.
   service_state(std::string of, const options& settings, std::uint64_t salt, time_point now)
       : name(std::move(of)),
-        balancing(settings.balancing_of(name)),
+        balancing(settings.balancing_options_of(name)),
         replicas(balancing, salt, now),
         policy(balancing::make_policy(settings.policy_of(name))),
         aperture(settings.aperture_of(name)),
-        repeating(settings.repeating_of(name)),
-        budget(repeating.repeats(), now),
-        hedges(repeating.hedges(), now),
+        repeating(settings.retry_options_of(name)),
+        budget(repeating.retry_budget(), now),
+        hedges(repeating.hedge_budget(), now),
         throttles(throttle_count, retry::throttle(now)) {
-    if (settings.names_policy_of(name)) chosen = balancing::policy_source::options;
+    if (settings.has_own_policy(name)) chosen = balancing::policy_source::options;
   }
 
   /// Each flow (original caller and method) is throttled separately. Otherwise the rejections that one greedy
@@ -87,7 +87,7 @@ struct service_state {
   std::unique_ptr<balancing::policy> policy;
   std::uint32_t aperture;  // as options::aperture
   bool windowed = false;   // there are more replicas than that
-  balancing::policy_source chosen = balancing::policy_source::nobody;
+  balancing::policy_source chosen = balancing::policy_source::built_in_default;
   std::optional<owner_hints> owners;  // where it has virtual actors: they go before any policy
   retry::options repeating;
   retry::budget budget;

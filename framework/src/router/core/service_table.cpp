@@ -38,7 +38,8 @@ std::optional<service_ref> service_table::find_idle() {
   for (int i = 0; i < looks; ++i) {
     next_look_ = (next_look_ + 1) % size();
     const auto& state = *states_[next_look_];
-    if (state.offered_by == 0 && state.calls == 0 && state.chosen != balancing::policy_source::order)
+    if (state.offered_by == 0 && state.calls == 0 &&
+        state.chosen != balancing::policy_source::runtime_override)
       return next_look_;
   }
   return std::nullopt;
@@ -60,7 +61,7 @@ result<void> service_table::set_policy(std::string_view service, std::unique_ptr
   if (!found) return not_known(service);
   service_state& state = *states_[*found];
   state.policy = std::move(own);
-  state.chosen = balancing::policy_source::order;
+  state.chosen = balancing::policy_source::runtime_override;
   return {};
 }
 
@@ -80,12 +81,12 @@ result<void> service_table::restore(std::string_view service) {
   const auto found = find(service);
   if (!found) return not_known(service);
   service_state& state = *states_[*found];
-  state.balancing = settings_.balancing_of(state.name);
+  state.balancing = settings_.balancing_options_of(state.name);
   state.replicas.settings_changed();
   state.aperture = settings_.aperture_of(state.name);
   state.policy = balancing::make_policy(settings_.policy_of(state.name));
-  state.chosen = settings_.names_policy_of(state.name) ? balancing::policy_source::options
-                                                       : balancing::policy_source::nobody;
+  state.chosen = settings_.has_own_policy(state.name) ? balancing::policy_source::options
+                                                      : balancing::policy_source::built_in_default;
   return {};
 }
 
@@ -107,7 +108,7 @@ std::unique_ptr<service_state> service_table::foresee(const service_state& real,
   made->chosen = real.chosen;
   auto kind = balancing::parse_policy_kind(real.policy->name());
   if (const auto said = balancing::parse_policy_kind(declared);
-      said && real.chosen == balancing::policy_source::nobody)
+      said && real.chosen == balancing::policy_source::built_in_default)
     kind = said, made->chosen = balancing::policy_source::interface;
   made->policy = kind ? balancing::make_policy(*kind) : nullptr;
   if (real.owners || declared == rpc::owner_policy) made->owners.emplace();
@@ -115,7 +116,7 @@ std::unique_ptr<service_state> service_table::foresee(const service_state& real,
   for (balancing::replica_index i = 0; i < count; ++i) {
     made->replicas.set(made->replicas.add(real.replicas.facts(i)), health_flag::unreachable, false);
     for (const auto each :
-         {health_flag::draining, health_flag::silent, health_flag::suspected, health_flag::degraded})
+         {health_flag::draining, health_flag::unresponsive, health_flag::suspected, health_flag::degraded})
       made->replicas.set(i, each, real.replicas.is(i, each));
   }
   for (balancing::replica_index i = 0; i < count; ++i)
@@ -142,25 +143,25 @@ balancing::explanation service_table::explain(service_ref service, method_id met
     for (std::uint64_t i = 0; i < keys; ++i) {
       const node_id owner = hints.of(first + i, state.replicas);
       for (balancing::candidate& each : told.candidates)
-        if (each.node == owner) each.next += 1 / static_cast<double>(keys);
+        if (each.node == owner) each.pick_probability += 1 / static_cast<double>(keys);
     }
     return told;
   }
   // Of its own, so that who looks on changes no choice.
   random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
-  balancing::request wanted{.group = group, .key = key};
-  if (method.interface_id != 0) wanted.among = real.availability.only_with(method_set::key_of(method));
-  const auto turns = policy.copy_turns();
+  balancing::pick_args wanted{.group = group, .key = key};
+  if (method.interface_id != 0) wanted.subset = real.availability.only_with(method_set::key_of(method));
+  const auto turns = policy.clone_for_explain();
   const auto chances = turns ? state.replicas.chances(*turns, wanted, random, now, 1)
                              : state.replicas.chances(policy, wanted, random, now);
   for (balancing::replica_index i = 0; i < chances.size(); ++i)
     for (balancing::candidate& each : told.candidates) {
       if (state.replicas.is(i, balancing::health_flag::absent) || each.node != state.replicas.node_of(i))
         continue;
-      each.next = chances[i];
+      each.pick_probability = chances[i];
       each.weight = state.replicas.facts(i).weight;
       if (method.interface_id != 0 && real.availability.passes_over(i, method_set::key_of(method)))
-        each.why = "without this method";
+        each.exclusion_reason = "without this method";
     }
   return told;
 }

@@ -68,7 +68,7 @@ class service_table {
     if (state.owners) return;
     if (policy == rpc::owner_policy)
       state.owners.emplace();
-    else if (state.chosen == balancing::policy_source::nobody)
+    else if (state.chosen == balancing::policy_source::built_in_default)
       take_declared(service, policy);
   }
 

@@ -42,7 +42,7 @@ void subsetting::move(service_ref ref, actions& out) {
     node_state& node = *nodes_.find(service.replicas.node_of(index));
     node_state::replica& replica = *node.find(ref);
     replica.in = node_state::replica::place{window.includes(position)};
-    service.replicas.set(index, balancing::health_flag::outside, replica.is_outside());
+    service.replicas.set(index, balancing::health_flag::outside_aperture, replica.is_outside());
     if (!replica.is_outside()) dialler_.want(node, out);
   }
 }
@@ -107,7 +107,7 @@ void subsetting::hang_up_unneeded(time_point now, actions& out) {
     // Retired before it breaks: that it does is no failure of the replica's.
     dialler_.retire(node);
     update_replica_health(node, services_);
-    out.push_back(hang_up{id});
+    out.push_back(disconnect{id});
   }
 }
 

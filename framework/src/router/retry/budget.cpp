@@ -4,15 +4,15 @@
 
 namespace troupe::retry {
 
-budget::budget(const budget_terms& terms, time_point now)
+budget::budget(const budget_params& terms, time_point now)
     : terms_(terms), tokens_(terms.initial), counted_(now) {}
 
 double budget::balance(time_point now) const {
   const double passed = to_seconds(now - counted_);
-  const double memory = to_seconds(terms_.memory);
+  const double memory = to_seconds(terms_.half_life);
   // Whoever hardly calls may repeat as well: time grants one at least.
   const double granted = terms_.per_second > 0 ? std::max(1., memory * terms_.per_second) : 0;
-  const double quiet = std::min(terms_.most, granted);
+  const double quiet = std::min(terms_.max_balance, granted);
   if (tokens_ <= quiet) return std::min(quiet, tokens_ + passed * terms_.per_second);
   return quiet + (tokens_ - quiet) / (1 + passed / memory);
 }
@@ -24,7 +24,7 @@ void budget::pass(time_point now) {
 
 void budget::earn(time_point now) {
   pass(now);
-  tokens_ = std::min(terms_.most, tokens_ + terms_.per_call);
+  tokens_ = std::min(terms_.max_balance, tokens_ + terms_.per_call);
 }
 
 bool budget::spend(time_point now) {

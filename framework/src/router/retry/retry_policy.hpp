@@ -17,30 +17,30 @@ enum class retry_decision : std::uint8_t {
   final_answer,    // executed: what came back is the result
 };
 
-constexpr retry_decision decide(attempt_outcome reached, rpc::safety declared) {
+constexpr retry_decision decide(attempt_outcome reached, rpc::idempotency declared) {
   switch (reached) {
     case attempt_outcome::never_sent:
-    case attempt_outcome::bounced:
+    case attempt_outcome::redirected:
       return retry_decision::at_once;
-    case attempt_outcome::refused:
+    case attempt_outcome::rejected:
       return retry_decision::free_once;
-    case attempt_outcome::answered:
+    case attempt_outcome::responded:
       return retry_decision::final_answer;
     case attempt_outcome::lost:
       break;
   }
   switch (declared) {
-    case rpc::safety::idempotent:
-    case rpc::safety::read_only:
+    case rpc::idempotency::idempotent:
+    case rpc::idempotency::read_only:
       return retry_decision::from_budget;
-    case rpc::safety::unsafe:
+    case rpc::idempotency::none:
       break;
   }
   return retry_decision::not_repeatable;  // also for a number from the wire that is none of these
 }
 
 /// May two attempts of one call be under way at once?
-constexpr bool may_overlap(rpc::safety declared) {
+constexpr bool may_overlap(rpc::idempotency declared) {
   return decide(attempt_outcome::lost, declared) == retry_decision::from_budget;
 }
 

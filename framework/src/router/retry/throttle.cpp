@@ -49,7 +49,7 @@ void throttle::unanswered(rpc::criticality criticality, time_point sent, time_po
 
 double throttle::probability(rpc::criticality criticality, time_point now) const {
   double highest = 0;
-  for (auto i = static_cast<std::size_t>(criticality); i < rpc::criticalities; ++i) {
+  for (auto i = static_cast<std::size_t>(criticality); i < rpc::criticality_count; ++i) {
     const counts& current = by_criticality_[i];
     if (now >= current.active_until) continue;
     const double weight = weight_after(now - decayed_at_);

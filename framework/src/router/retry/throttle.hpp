@@ -45,7 +45,7 @@ class throttle {
   };
   counts& decayed(rpc::criticality criticality, time_point now);
 
-  std::array<counts, rpc::criticalities> by_criticality_{};
+  std::array<counts, rpc::criticality_count> by_criticality_{};
   time_point decayed_at_;
 };
 

@@ -46,8 +46,8 @@ bool is_principal_pattern(std::string_view text) {
   const auto colon = text.find(':');
   if (colon == std::string_view::npos || !is_name_pattern(text.substr(colon + 1))) return false;
   const auto kind = text.substr(0, colon);
-  return kind == principal_kind::node || kind == principal_kind::client || kind == principal_kind::person ||
-         text.starts_with(role_prefix);
+  return kind == principal_kind::node || kind == principal_kind::client ||
+         kind == principal_kind::human_operator || text.starts_with(role_prefix);
 }
 
 bool is_node_pattern(std::string_view text) {
@@ -106,7 +106,7 @@ result<rule_syntax> parse_syntax(std::string_view option, std::string_view line)
   if (colon == std::string_view::npos || trim(text.substr(0, colon)).empty())
     return invalid_rule(option, text, "write 'SUBJECT: PRINCIPAL ...', with a space after the colon");
   auto patterns = parse_principals(text.substr(colon + 2));
-  if (!patterns) return invalid_rule(option, text, patterns.error().text);
+  if (!patterns) return invalid_rule(option, text, patterns.error().message);
   return rule_syntax{trim(text), trim(text.substr(0, colon)), std::move(*patterns),
                      trim(line.substr(std::min(text.size() + comment_mark.size(), line.size())))};
 }

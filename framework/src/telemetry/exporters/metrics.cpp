@@ -110,7 +110,7 @@ families of_calls(const std::vector<router::service_account>& from) {
       for (std::size_t i = 0; i < replica.attempts.size(); ++i)
         if (replica.attempts[i] > 0)
           add(attempts,
-              {which, there, {"fate", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
+              {which, there, {"outcome", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
               replica.attempts[i]);
     }
     add(under_way, {which}, service.calls);
@@ -126,14 +126,14 @@ families of_services(const server::server_actor::report& from, const managed_nod
                       histogram("server_request_duration_seconds",
                                 "From a request's arrival to its answer, of those that were executed")};
   auto in_flight = gauge("server_requests_in_flight", "Requests let in and not yet answered");
-  auto limit = gauge("server_requests_limit", "The limit on requests in flight: hosting.in_flight_max");
+  auto limit = gauge("server_requests_limit", "The limit on requests in flight: hosting.max_in_flight");
   auto queued = gauge("server_requests_queued", "Requests in flight that have not started");
   auto congested = gauge("server_congested", "1 while overload control is acting on the queue");
   auto rejected = counter("server_rejected_requests", "Requests that were rejected unexecuted, by reason");
   auto overdue = gauge("server_requests_overdue", "Handlers that are busy beyond their deadline");
   auto streams = gauge("server_streams", "Answers by streams that have not ended");
-  auto queue = gauge("server_queue_seconds", "How long requests lately waited for their turn");
-  auto bounced = counter("server_bounced_requests", "Sent back to callers that know a better replica");
+  auto queue = gauge("server_queue_delay_seconds", "How long requests lately waited for their turn");
+  auto redirected = counter("server_redirected_requests", "Sent back to callers that know a better replica");
   auto restarts = counter("server_restarts", "How often the service died and was started again");
   for (const auto& service : from.services) {
     const labels which{{"service", service.name}};
@@ -153,11 +153,11 @@ families of_services(const server::server_actor::report& from, const managed_nod
     add(overdue, which, service.overdue);
     add(streams, which, service.streams);
     add(queue, which, to_seconds(service.queue_delay));
-    add(bounced, which, service.counted.bounced);
+    add(redirected, which, service.counted.redirected);
     add(restarts, which, service.restarts);
   }
   return {std::move(requests.ended), std::move(requests.took), std::move(in_flight), std::move(limit),
-          std::move(overdue),        std::move(streams),       std::move(queue),     std::move(bounced),
+          std::move(overdue),        std::move(streams),       std::move(queue),     std::move(redirected),
           std::move(restarts),       std::move(queued),        std::move(congested), std::move(rejected)};
 }
 
@@ -175,11 +175,11 @@ families of_actors(const server::server_actor::report& from, const managed_node&
   tell(gauge("actor_shards", "Shards of keys that this node holds, of 1024"), &totals::shards);
   tell(counter("actor_activations", "Virtual actors that were made"), &totals::activations);
   tell(counter("actor_saves", "States that were committed"), &totals::saves);
-  tell(counter("actor_stale_saves", "Saves refused as another owner had saved"), &totals::stale_saves);
+  tell(counter("actor_save_conflicts", "Saves refused as another owner had saved"), &totals::save_conflicts);
   tell(counter("actor_failed_saves", "Saves at which the store failed"), &totals::failed_saves);
   tell(counter("actor_reminders", "Reminders that were fired"), &totals::reminders);
-  tell(counter("actor_hand_overs", "Actors that left for another replica"), &totals::handed_over);
-  tell(counter("actor_redirections", "Calls for keys that this node did not answer for"),
+  tell(counter("actor_handoffs", "Actors that left for another replica"), &totals::handoffs);
+  tell(counter("actor_redirected_requests", "Calls for keys that this node did not answer for"),
        &totals::redirected);
   return all;
 }
@@ -191,8 +191,8 @@ families of_cluster(const reports& from) {
     add(members, {{"state", std::string(to_string(state))}},
         std::count_if(from.gossip.members.begin(), from.gossip.members.end(),
                       [&](const auto& each) { return each.state == state; }));
-  auto links = gauge("links", "Connections to other nodes");
-  auto queued = gauge("link_queued_bytes", "Bytes that wait to be written to links");
+  auto links = gauge("connections", "Connections to other nodes");
+  auto queued = gauge("connection_queued_bytes", "Bytes that wait to be written to links");
   const auto add_links = [&](const char* direction, const std::vector<runtime::connection_stats>& all) {
     std::uint64_t bytes = 0;
     for (const auto& each : all) bytes += each.queued_bytes;
@@ -201,7 +201,7 @@ families of_cluster(const reports& from) {
   };
   add_links("out", from.called.links);
   add_links("in", from.served.links);
-  auto carried = counter("link_bytes", "Bytes over links");
+  auto carried = counter("connection_bytes", "Bytes over links");
   add(carried, {{"direction", "out"}}, from.carried.sent);
   add(carried, {{"direction", "in"}}, from.carried.received);
   return {std::move(members), std::move(links), std::move(queued), std::move(carried)};

@@ -52,23 +52,23 @@ void tell_attempt(span& of, const router::recent_call& call, std::size_t which) 
                                              {"troupe.policy", call.policy},
                                              {"troupe.score", tried.record.score},
                                              {"troupe.candidates", number(tried.candidates)},
-                                             {"troupe.why_chosen", call.why_chosen(which)},
+                                             {"troupe.pick_reason", call.pick_reason(which)},
                                              {"troupe.outcome", router::outcome_text(tried.record)}});
-  if (tried.runner_up > 0) of.attributes.emplace_back("troupe.runner_up_score", tried.runner_up);
-  if (const auto next = call.what_followed(which); !next.empty())
-    of.attributes.emplace_back("troupe.what_followed", next);
+  if (tried.runner_up_score > 0) of.attributes.emplace_back("troupe.runner_up_score", tried.runner_up_score);
+  if (const auto next = call.next_step(which); !next.empty())
+    of.attributes.emplace_back("troupe.next_step", next);
 }
 
 void add_call(std::vector<span>& to, const router::recent_call& call, const identity& caller,
               const calendar& at) {
   auto whole = begin_span(call.service, call.method, call.code);
   whole.trace = call.trace;
-  whole.begin = at.micros(call.began);
-  whole.end = at.micros(call.began + call.took);
+  whole.begin = at.micros(call.started);
+  whole.end = at.micros(call.started + call.elapsed);
   whole.attributes.insert(whole.attributes.end(),
-                          {{"troupe.call", call_name(caller, call.id)},
-                           {"troupe.kept_for", std::string(to_string(call.kept_for))}});
-  if (!call.text.empty()) whole.problem = call.text;
+                          {{"troupe.call_id", call_name(caller, call.id)},
+                           {"troupe.record_reason", std::string(to_string(call.record_reason))}});
+  if (!call.message.empty()) whole.problem = call.message;
   const auto tries = call.attempts();
   if (tries.size() == 1) {
     whole.id = rpc::span_of(tries[0].id, caller);
@@ -96,13 +96,14 @@ void add_request(std::vector<span>& to, const server::served_request& from,
   const auto* const method = offers != nullptr ? offers->find_by_number(from.method) : nullptr;
   auto made = begin_span(from.service, method != nullptr ? std::string(method->name) : "?", from.code);
   made.trace = from.trace;
-  made.id = rpc::span_below(from.trace.span);
+  made.id = rpc::server_span_of(from.trace.span);
   made.what = span::kind::server;
   made.begin = at.micros(from.arrived);
   made.end = at.micros(from.completed);
-  made.attributes.insert(made.attributes.end(), {{"troupe.caller", from.caller},
-                                                 {"troupe.waited_us", number(to_micros(from.spent.waited))},
-                                                 {"troupe.worked_us", number(to_micros(from.spent.worked))}});
+  made.attributes.insert(made.attributes.end(),
+                         {{"troupe.caller", from.caller},
+                          {"troupe.queue_time_us", number(to_micros(from.spent.waited))},
+                          {"troupe.execution_time_us", number(to_micros(from.spent.worked))}});
   to.push_back(std::move(made));
 }
 
@@ -113,8 +114,8 @@ telemetry::span_batch write(const managed_node& of, telemetry::span_position sin
   const calendar at;
   const auto own = admin::AdminService::descriptor().service;
   for (const auto& each : calls) {
-    made.end.calls = each.order;
-    if (each.service != own && each.trace && each.kept_for != router::recent_call::reason::tapped)
+    made.end.calls = each.sequence;
+    if (each.service != own && each.trace && each.record_reason != router::recent_call::reason::tapped)
       add_call(made.spans, each, of.shared->self, at);
   }
   for (const auto& each : requests) {

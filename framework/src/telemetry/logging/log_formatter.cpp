@@ -65,7 +65,7 @@ class json_lines final : public spdlog::formatter {
     fields.add("time", text_of(line.time));
     fields.add("level", view_of(spdlog::level::to_string_view(line.level)));
     fields.add("node", from.node);
-    if (!from.call.empty()) fields.add("call", from.call);
+    if (!from.call.empty()) fields.add("call_id", from.call);
     if (from.trace) fields.add("trace_id", from.trace.id()).add("span_id", to_hex(from.trace.span));
     auto message = view_of(line.payload);
     std::string text;

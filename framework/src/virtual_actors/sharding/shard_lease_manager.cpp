@@ -59,7 +59,8 @@ std::vector<shard> shard_lease_manager::learn(directory stored, time_point asked
     seats_[which] = {.term = held, .usable = waits ? now + said.unexpired * 11 / 10 : time_point{}};
   }
   if (reshuffled) {
-    const auto within = is_leaving_ ? std::min(settings_.move_within, leave_within) : settings_.move_within;
+    const auto within =
+        is_leaving_ ? std::min(settings_.rebalance_window, leave_within) : settings_.rebalance_window;
     move_every_ = within / std::max<std::int64_t>(moving, 1);
     next_move_ = now;
   }
@@ -146,7 +147,7 @@ bool shard_lease_manager::may_enrol(time_point now) const {
 // Equal sides that do not see each other must not evict each other by turns. A replica of the losing one
 // enrols now and then, and waits: if it is not evicted again, the winners are dead.
 bool shard_lease_manager::may_evict(time_point now) const {
-  if (majority_.lost_since() != never && settings_.minority == minority::refuse) return false;
+  if (majority_.lost_since() != never && settings_.minority == minority_policy::reject) return false;
   return majority_.is_strict() || (!evicted_ && now >= on_probation_until_);
 }
 
@@ -204,7 +205,7 @@ bool shard_lease_manager::is_enrolled_in(const directory& that) const {
 }
 
 bool shard_lease_manager::is_outnumbered(time_point now) const {
-  return now - minority_grace >= majority_.lost_since() && settings_.minority == minority::refuse &&
+  return now - minority_grace >= majority_.lost_since() && settings_.minority == minority_policy::reject &&
          settings_.consistency != consistency::none;
 }
 
@@ -239,7 +240,7 @@ std::string shard_lease_manager::doubt(time_point now) const {
   if (is_leaving_) return "it is leaving";
   const auto* const own = view_.find(self_);
   if (own == nullptr) return "it has not found its cluster yet";
-  if (own->weight == 0) return "it has not said that it is ready (node::ready)";
+  if (own->weight == 0) return "it has not said that it is ready (node::mark_ready)";
   return "its store has not said so yet";
 }
 

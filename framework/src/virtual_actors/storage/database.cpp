@@ -92,14 +92,14 @@ class batching_store final : public store {
   void load(row known, callback<row> done) override {
     add(loads_, {std::move(known), std::move(done)}, to_read_);
   }
-  void save(row next, callback<saved> done) override {
+  void save(row next, callback<save_result> done) override {
     std::unique_lock lock(mutex_);
     saves_.emplace_back(std::move(next), std::move(done));
     if (saves_.size() > 1 && !is_worth_a_commit()) return;
     lock.unlock();
     to_write_.notify_one();
   }
-  void scan(range which, callback<std::vector<row>> done) override {
+  void scan(scan_range which, callback<std::vector<row>> done) override {
     add(scans_, {std::move(which), std::move(done)}, to_read_);
   }
 
@@ -149,8 +149,8 @@ class batching_store final : public store {
   std::mutex mutex_;  // guards what follows
   std::condition_variable to_read_, to_write_;
   line<row> loads_;
-  line<saved> saves_;
-  std::vector<std::pair<range, callback<std::vector<row>>>> scans_;
+  line<save_result> saves_;
+  std::vector<std::pair<scan_range, callback<std::vector<row>>>> scans_;
   std::size_t being_saved_ = 0;  // rows
   bool is_ending_ = false;
 };

@@ -29,8 +29,8 @@ class database {
 
   virtual result<std::vector<row>> load(std::span<const row> known) = 0;
   /// REQUIRES: no two are of one service and key.
-  virtual result<std::vector<saved>> save(std::span<const row> next) = 0;
-  virtual result<std::vector<row>> scan(const range& which) = 0;
+  virtual result<std::vector<save_result>> save(std::span<const row> next) = 0;
+  virtual result<std::vector<row>> scan(const scan_range& which) = 0;
 };
 
 /// With so many connections for saves, and as many for the rest. Errors: those of `connect`.

@@ -13,8 +13,8 @@ namespace {
 class memory_store final : public store {
  public:
   void load(row known, callback<row> done) override { done(find(known)); }
-  void save(row next, callback<saved> done) override { done(replace(std::move(next))); }
-  void scan(range which, callback<std::vector<row>> done) override {
+  void save(row next, callback<save_result> done) override { done(replace(std::move(next))); }
+  void scan(scan_range which, callback<std::vector<row>> done) override {
     done(which.due ? list_due(which) : list(which));
   }
 
@@ -28,30 +28,30 @@ class memory_store final : public store {
     return found->second.version == known.version ? without_bytes(found->second) : found->second;
   }
 
-  saved replace(row next) {
+  save_result replace(row next) {
     const std::lock_guard lock(mutex_);
     auto& kept = rows_[{next.service, next.key}];
-    if (kept.version != 0 && kept.version + 1 != next.version) return saved::stale;
+    if (kept.version != 0 && kept.version + 1 != next.version) return save_result::conflict;
     due_.erase({kept.service, kept.due, kept.key});
     kept = std::move(next);
     if (kept.due != 0) due_.emplace(kept.service, kept.due, kept.key);
-    return saved::yes;
+    return save_result::ok;
   }
 
-  std::vector<row> list(const range& which) const {
+  std::vector<row> list(const scan_range& which) const {
     const std::lock_guard lock(mutex_);
     std::vector<row> page;
     auto next = rows_.upper_bound({which.after.service, which.after.key});
-    for (; next != rows_.end() && page.size() < which.most; ++next) page.push_back(next->second);
+    for (; next != rows_.end() && page.size() < which.limit; ++next) page.push_back(next->second);
     return page;
   }
 
-  std::vector<row> list_due(const range& which) const {
+  std::vector<row> list_due(const scan_range& which) const {
     const std::lock_guard lock(mutex_);
     const auto& wanted = *which.due;
     std::vector<row> page;
     auto next = due_.upper_bound({wanted.service, which.after.due, which.after.key});
-    for (; next != due_.end() && page.size() < which.most; ++next) {
+    for (; next != due_.end() && page.size() < which.limit; ++next) {
       const auto& [service, due, key] = *next;
       if (service != wanted.service || due > wanted.until) break;
       const auto& found = rows_.at({service, key});

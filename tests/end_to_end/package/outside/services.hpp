@@ -47,14 +47,14 @@ class orders_desk final : public orders::DeskService {
     std::int64_t cents = 0;
     for (const auto item : params.getItems()) {
       const auto price = co_await stock_.priceOf(ctx, item);
-      if (!price) co_return ctx.fail(price.error().code, price.error().text);
+      if (!price) co_return ctx.fail(price.error().code, price.error().message);
       cents += price->getPrice().getCents();
     }
     const auto charged = co_await bills_.charge(ctx, [&](auto to) {
       to.setUser(params.getUser());
       to.initSum().setCents(cents);
     });
-    if (!charged) co_return ctx.fail(charged.error().code, charged.error().text);
+    if (!charged) co_return ctx.fail(charged.error().code, charged.error().message);
     results.setBill(charged->getBill());
     results.initSum().setCents(cents);
   }

@@ -28,7 +28,7 @@ TEST_CASE("an order costs what its items cost, and what is not there is said") {
   node.host<stock_desk>();
   node.host<bills_desk>();
   node.host<orders_desk>({}, node.client<stock::Desk>(), node.client<bills::Desk>());
-  node.ready();
+  node.mark_ready();
   const auto address = troupe::to_string(node.address());
   CHECK(place_order(address, "ann", {"apples", "pears"}) == 300);
   CHECK_THROWS_WITH(place_order(address, "ann", {"plums"}), doctest::Contains("there are no plums"));

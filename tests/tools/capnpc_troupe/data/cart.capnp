@@ -10,7 +10,7 @@ struct Item {
 }
 
 interface Cart $Troupe.service("shop.Cart") $Troupe.timeout("300ms") {
-  get @0 (user :Text $Troupe.affinityKey) -> (items :List(Item)) $Troupe.safety(readOnly);
-  add @1 (user :Text $Troupe.affinityKey, item :Item) -> (count :UInt32) $Troupe.safety(idempotent);
+  get @0 (user :Text $Troupe.affinityKey) -> (items :List(Item)) $Troupe.idempotency(readOnly);
+  add @1 (user :Text $Troupe.affinityKey, item :Item) -> (count :UInt32) $Troupe.idempotency(idempotent);
   checkout @2 (user :Text $Troupe.affinityKey) -> (orderId :Text) $Troupe.allow("node:web-* role:clerk");
 }

@@ -21,7 +21,7 @@ constexpr ::troupe::method_descriptor Cart_methods[] = {
     {.interface_id = 0x8d59f467c125addeULL, .ordinal = 0, .name = "get",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(300);
        return traits;
      }(),
@@ -29,7 +29,7 @@ constexpr ::troupe::method_descriptor Cart_methods[] = {
     {.interface_id = 0x8d59f467c125addeULL, .ordinal = 1, .name = "add",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::idempotent;
+       traits.idempotency = ::troupe::rpc::idempotency::idempotent;
        traits.timeout = ::std::chrono::milliseconds(300);
        return traits;
      }(),

@@ -18,18 +18,18 @@ class CartService : public ::troupe::service {
   using CheckoutParams = ::shop::Cart::CheckoutParams;
   using CheckoutResults = ::shop::Cart::CheckoutResults;
 
-  /// get @0, readOnly, within 300 ms
+  /// get @0, idempotency readOnly, within 300 ms
   virtual ::troupe::task<> get(::troupe::context& ctx, GetParams::Reader params,
       GetResults::Builder results);
-  /// add @1, idempotent, within 300 ms
+  /// add @1, idempotency idempotent, within 300 ms
   virtual ::troupe::task<> add(::troupe::context& ctx, AddParams::Reader params,
       AddResults::Builder results);
-  /// checkout @2, unsafe, within 300 ms
+  /// checkout @2, idempotency none, within 300 ms
   virtual ::troupe::task<> checkout(::troupe::context& ctx, CheckoutParams::Reader params,
       CheckoutResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::get } -> ::std::same_as<decltype(&CartService::get)>; },
         requires { { &Served_::add } -> ::std::same_as<decltype(&CartService::add)>; },

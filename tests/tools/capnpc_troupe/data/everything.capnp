@@ -76,7 +76,7 @@ interface Scalars $Troupe.service("everything.Scalars") {
 }
 
 interface Shapes $Troupe.service("everything.Shapes") $Troupe.criticality(sheddable) {
-  query @0 Query -> Lib.Named $Troupe.hedge(true) $Troupe.safety(readOnly);
+  query @0 Query -> Lib.Named $Troupe.hedge(true) $Troupe.idempotency(readOnly);
   named @1 Lib.Named -> Query $Troupe.criticality(critical);
   lists @2 (numbers :List(Int32), trees :List(Tree), colors :List(Color)) -> (box :Box(List(Text)));
   pointers @3 (any :AnyPointer, structure :AnyStruct, list :AnyList) -> (any :AnyPointer);
@@ -88,7 +88,7 @@ interface Left extends(Lib.Base) $Troupe.service("everything.Left") $Troupe.time
   left @0 ();
 }
 
-interface Right extends(Lib.Base) $Troupe.timeout("1h") $Troupe.safety(idempotent) {
+interface Right extends(Lib.Base) $Troupe.timeout("1h") $Troupe.idempotency(idempotent) {
   # No service of its own: its annotations count where it is inherited.
   right @0 () $Troupe.hedge(true);
 }

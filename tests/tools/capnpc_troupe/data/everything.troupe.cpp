@@ -138,14 +138,14 @@ constexpr ::troupe::method_descriptor OuterInnerDeep_methods[] = {
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 0, .name = "ping",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(50);
        return traits;
      }()},
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 1, .name = "version",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(1500);
        return traits;
      }()},
@@ -296,7 +296,7 @@ constexpr ::troupe::method_descriptor Shapes_methods[] = {
     {.interface_id = 0x8d19ff1d7885e468ULL, .ordinal = 0, .name = "query",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.hedge = ::troupe::rpc::hedging::on;
        traits.criticality = ::troupe::rpc::criticality::sheddable;
        return traits;
@@ -411,14 +411,14 @@ constexpr ::troupe::method_descriptor Left_methods[] = {
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 0, .name = "ping",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(50);
        return traits;
      }()},
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 1, .name = "version",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(1500);
        return traits;
      }()},
@@ -486,21 +486,21 @@ constexpr ::troupe::method_descriptor Rhombus_methods[] = {
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 0, .name = "ping",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(50);
        return traits;
      }()},
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 1, .name = "version",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(1500);
        return traits;
      }()},
     {.interface_id = 0xaed47d02a46bc471ULL, .ordinal = 0, .name = "right",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::idempotent;
+       traits.idempotency = ::troupe::rpc::idempotency::idempotent;
        traits.hedge = ::troupe::rpc::hedging::on;
        traits.timeout = ::std::chrono::seconds(3600);
        return traits;

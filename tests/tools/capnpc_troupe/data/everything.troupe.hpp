@@ -34,42 +34,42 @@ class OuterInnerService : public ::troupe::service {
   using LocalParams = ::acme::troupe::Outer::Inner::Local;
   using LocalResults = ::acme::troupe::Outer::Inner::Local;
 
-  /// delete @0, unsafe, within 1 s
+  /// delete @0, idempotency none, within 1 s
   virtual ::troupe::task<> delete_(::troupe::context& ctx, DeleteParams::Reader params,
       DeleteResults::Builder results);
-  /// namespace @1, unsafe, within 1 s
+  /// namespace @1, idempotency none, within 1 s
   virtual ::troupe::task<> namespace_(::troupe::context& ctx, NamespaceParams::Reader params,
       NamespaceResults::Builder results);
-  /// descriptor @2, unsafe, within 1 s
+  /// descriptor @2, idempotency none, within 1 s
   virtual ::troupe::task<> descriptor_(::troupe::context& ctx, DescriptorParams::Reader params,
       DescriptorResults::Builder results);
-  /// interface @3, unsafe, within 1 s
+  /// interface @3, idempotency none, within 1 s
   virtual ::troupe::task<> interface_(::troupe::context& ctx, InterfaceParams::Reader params,
       InterfaceResults::Builder results);
-  /// dispatch @4, unsafe, within 1 s
+  /// dispatch @4, idempotency none, within 1 s
   virtual ::troupe::task<> dispatch_(::troupe::context& ctx, DispatchParams::Reader params,
       DispatchResults::Builder results);
-  /// start @5, unsafe, within 1 s
+  /// start @5, idempotency none, within 1 s
   virtual ::troupe::task<> start_(::troupe::context& ctx, StartParams::Reader params,
       StartResults::Builder results);
-  /// client @6, unsafe, within 1 s
+  /// client @6, idempotency none, within 1 s
   virtual ::troupe::task<> client_(::troupe::context& ctx, ClientParams::Reader params,
       ClientResults::Builder results);
-  /// call @7, unsafe, within 1 s
+  /// call @7, idempotency none, within 1 s
   virtual ::troupe::task<> call(::troupe::context& ctx, CallParams::Reader params,
       CallResults::Builder results);
-  /// context @8, unsafe, within 1 s
+  /// context @8, idempotency none, within 1 s
   virtual ::troupe::task<> context(::troupe::context& ctx, ContextParams::Reader params,
       ContextResults::Builder results);
-  /// task @9, unsafe, within 1 s
+  /// task @9, idempotency none, within 1 s
   virtual ::troupe::task<> task(::troupe::context& ctx, TaskParams::Reader params,
       TaskResults::Builder results);
-  /// local @10, unsafe, within 1 s
+  /// local @10, idempotency none, within 1 s
   virtual ::troupe::task<> local(::troupe::context& ctx, LocalParams::Reader params,
       LocalResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::delete_ } -> ::std::same_as<decltype(&OuterInnerService::delete_)>; },
         requires { { &Served_::namespace_ } -> ::std::same_as<decltype(&OuterInnerService::namespace_)>; },
@@ -103,18 +103,18 @@ class OuterInnerDeepService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// dig @0, unsafe, within 1 s
+  /// dig @0, idempotency none, within 1 s
   virtual ::troupe::task<> dig(::troupe::context& ctx, DigParams::Reader params,
       DigResults::Builder results);
-  /// ping @0, readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, within 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, within 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::dig } -> ::std::same_as<decltype(&OuterInnerDeepService::dig)>; },
         requires { { &Served_::ping } -> ::std::same_as<decltype(&OuterInnerDeepService::ping)>; },
@@ -146,27 +146,27 @@ class ScalarsService : public ::troupe::service {
   using AssertParams = ::acme::troupe::Scalars::AssertParams;
   using AssertResults = ::acme::troupe::Scalars::AssertResults;
 
-  /// all @0, unsafe, within 1 s
+  /// all @0, idempotency none, within 1 s
   virtual ::troupe::task<> all(::troupe::context& ctx, AllParams::Reader params,
       AllResults::Builder results);
-  /// none @1, unsafe, within 1 s
+  /// none @1, idempotency none, within 1 s
   virtual ::troupe::task<> none(::troupe::context& ctx, NoneParams::Reader params,
       NoneResults::Builder results);
-  /// onlyVoid @2, unsafe, within 1 s
+  /// onlyVoid @2, idempotency none, within 1 s
   virtual ::troupe::task<> onlyVoid(::troupe::context& ctx, OnlyVoidParams::Reader params,
       OnlyVoidResults::Builder results);
-  /// lid @3, unsafe, within 1 s
+  /// lid @3, idempotency none, within 1 s
   virtual ::troupe::task<> lid(::troupe::context& ctx, LidParams::Reader params,
       LidResults::Builder results);
-  /// keyed @4, unsafe, within 1 s
+  /// keyed @4, idempotency none, within 1 s
   virtual ::troupe::task<> keyed(::troupe::context& ctx, KeyedParams::Reader params,
       KeyedResults::Builder results);
-  /// assert @5, unsafe, within 1 s
+  /// assert @5, idempotency none, within 1 s
   virtual ::troupe::task<> assert_(::troupe::context& ctx, AssertParams::Reader params,
       AssertResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::all } -> ::std::same_as<decltype(&ScalarsService::all)>; },
         requires { { &Served_::none } -> ::std::same_as<decltype(&ScalarsService::none)>; },
@@ -201,27 +201,27 @@ class ShapesService : public ::troupe::service {
   using OwnedParams = ::acme::troupe::Shapes::OwnedParams;
   using OwnedResults = ::acme::troupe::Shapes::OwnedResults;
 
-  /// query @0, readOnly, within 1 s
+  /// query @0, idempotency readOnly, within 1 s
   virtual ::troupe::task<> query(::troupe::context& ctx, QueryParams::Reader params,
       QueryResults::Builder results);
-  /// named @1, unsafe, within 1 s
+  /// named @1, idempotency none, within 1 s
   virtual ::troupe::task<> named(::troupe::context& ctx, NamedParams::Reader params,
       NamedResults::Builder results);
-  /// lists @2, unsafe, within 1 s
+  /// lists @2, idempotency none, within 1 s
   virtual ::troupe::task<> lists(::troupe::context& ctx, ListsParams::Reader params,
       ListsResults::Builder results);
-  /// pointers @3, unsafe, within 1 s
+  /// pointers @3, idempotency none, within 1 s
   virtual ::troupe::task<> pointers(::troupe::context& ctx, PointersParams::Reader params,
       PointersResults::Builder results);
-  /// renamed @4, unsafe, within 1 s
+  /// renamed @4, idempotency none, within 1 s
   virtual ::troupe::task<> betterName(::troupe::context& ctx, BetterNameParams::Reader params,
       BetterNameResults::Builder results);
-  /// owned @5, unsafe, within 1 s
+  /// owned @5, idempotency none, within 1 s
   virtual ::troupe::task<> owned(::troupe::context& ctx, OwnedParams::Reader params,
       OwnedResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::query } -> ::std::same_as<decltype(&ShapesService::query)>; },
         requires { { &Served_::named } -> ::std::same_as<decltype(&ShapesService::named)>; },
@@ -250,18 +250,18 @@ class LeftService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// left @0, unsafe, within 2 m
+  /// left @0, idempotency none, within 2 m
   virtual ::troupe::task<> left(::troupe::context& ctx, LeftParams::Reader params,
       LeftResults::Builder results);
-  /// ping @0, readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, within 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, within 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::left } -> ::std::same_as<decltype(&LeftService::left)>; },
         requires { { &Served_::ping } -> ::std::same_as<decltype(&LeftService::ping)>; },
@@ -293,27 +293,27 @@ class RhombusService : public ::troupe::service {
   using DigParams = ::acme::troupe::Outer::Inner::Deep::DigParams;
   using DigResults = ::acme::troupe::Outer::Inner::Deep::DigResults;
 
-  /// tip @0, unsafe, within 1 s
+  /// tip @0, idempotency none, within 1 s
   virtual ::troupe::task<> tip(::troupe::context& ctx, TipParams::Reader params,
       TipResults::Builder results);
-  /// left @0, unsafe, within 2 m
+  /// left @0, idempotency none, within 2 m
   virtual ::troupe::task<> left(::troupe::context& ctx, LeftParams::Reader params,
       LeftResults::Builder results);
-  /// ping @0, readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, within 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, within 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
-  /// right @0, idempotent, within 60 m
+  /// right @0, idempotency idempotent, within 60 m
   virtual ::troupe::task<> right(::troupe::context& ctx, RightParams::Reader params,
       RightResults::Builder results);
-  /// dig @0, unsafe, within 1 s
+  /// dig @0, idempotency none, within 1 s
   virtual ::troupe::task<> dig(::troupe::context& ctx, DigParams::Reader params,
       DigResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::tip } -> ::std::same_as<decltype(&RhombusService::tip)>; },
         requires { { &Served_::left } -> ::std::same_as<decltype(&RhombusService::left)>; },

@@ -131,15 +131,15 @@ namespace troupe {
       });
 }
 
-::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> client<::news::Feed>::talk(::troupe::text_argument room) const {
-  return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::exchange<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
+::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> client<::news::Feed>::talk(::troupe::text_argument room) const {
+  return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::bidi_stream<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
       descriptor(), descriptor().methods[4], nullptr, [&](::news::Feed::TalkParams::Builder params) {
         ::troupe::assign(params.initRoom(::troupe::checked_size(room.size())), room);
       });
 }
 
-::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> client<::news::Feed>::talk(const ::troupe::context& ctx, ::troupe::text_argument room) const {
-  return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::exchange<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
+::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> client<::news::Feed>::talk(const ::troupe::context& ctx, ::troupe::text_argument room) const {
+  return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::bidi_stream<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
       descriptor(), descriptor().methods[4], &ctx, [&](::news::Feed::TalkParams::Builder params) {
         ::troupe::assign(params.initRoom(::troupe::checked_size(room.size())), room);
       });

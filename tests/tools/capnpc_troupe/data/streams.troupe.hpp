@@ -22,24 +22,24 @@ class FeedService : public ::troupe::service {
   using TalkParams = ::news::Feed::TalkParams;
   using TalkResults = ::news::Feed::TalkResults;
 
-  /// watch @0, unsafe, within 1 s
+  /// watch @0, idempotency none, within 1 s
   virtual ::troupe::task<> watch(::troupe::context& ctx, WatchParams::Reader params,
       WatchResults::Builder results, ::troupe::sink<::news::Event> items);
-  /// lines @1, unsafe, within 1 s
+  /// lines @1, idempotency none, within 1 s
   virtual ::troupe::task<> lines(::troupe::context& ctx, LinesParams::Reader params,
       LinesResults::Builder results, ::troupe::sink<::capnp::Text> items);
-  /// rows @2, unsafe, within 1 s
+  /// rows @2, idempotency none, within 1 s
   virtual ::troupe::task<> rows(::troupe::context& ctx, RowsParams::Reader params,
       RowsResults::Builder results, ::troupe::sink<::capnp::List<::capnp::List<double>>> items);
-  /// store @3, unsafe, within 1 s
+  /// store @3, idempotency none, within 1 s
   virtual ::troupe::task<> store(::troupe::context& ctx, StoreParams::Reader params,
       StoreResults::Builder results, ::troupe::source<::capnp::Data> sent);
-  /// talk @4, unsafe, within 1 s
+  /// talk @4, idempotency none, within 1 s
   virtual ::troupe::task<> talk(::troupe::context& ctx, TalkParams::Reader params,
       TalkResults::Builder results, ::troupe::source<::capnp::Text> sent, ::troupe::sink<::news::Event> items);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::watch } -> ::std::same_as<decltype(&FeedService::watch)>; },
         requires { { &Served_::lines } -> ::std::same_as<decltype(&FeedService::lines)>; },
@@ -117,16 +117,16 @@ class client<::news::Feed> : public ::troupe::client_base {
   }
 
   /// talk @4
-  ::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(::troupe::text_argument room) const;
-  ::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(const ::troupe::context& ctx, ::troupe::text_argument room) const;
+  ::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(::troupe::text_argument room) const;
+  ::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(const ::troupe::context& ctx, ::troupe::text_argument room) const;
   template <::troupe::params_builder<::news::Feed::TalkParams> Build>
-  ::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(Build&& build) const {
-    return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::exchange<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
+  ::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(Build&& build) const {
+    return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::bidi_stream<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
         descriptor(), descriptor().methods[4], nullptr, ::std::forward<Build>(build));
   }
   template <::troupe::params_builder<::news::Feed::TalkParams> Build>
-  ::troupe::exchange_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(const ::troupe::context& ctx, Build&& build) const {
-    return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::exchange<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
+  ::troupe::bidi_call<::news::Feed::TalkResults, ::news::Event, ::capnp::Text> talk(const ::troupe::context& ctx, Build&& build) const {
+    return start_sending<::news::Feed::TalkParams, ::news::Feed::TalkResults, ::troupe::bidi_stream<::news::Feed::TalkResults, ::news::Event, ::capnp::Text>>(
         descriptor(), descriptor().methods[4], &ctx, ::std::forward<Build>(build));
   }
 };

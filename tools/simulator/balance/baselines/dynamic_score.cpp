@@ -16,11 +16,11 @@ const option_names& names() {
   static const auto all = [] {
     option_names into;
     into.add(balancing::options::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance; });
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing; });
     into.add(balancing::weights::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance.weight; });
-    into.add(balancing::ejection_options::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balance.ejection; });
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing.weight; });
+    into.add(balancing::outlier_detection_options::list(),
+             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing.outlier_detection; });
     into.add(retry::options::list(),
              [](void* o) -> void* { return &static_cast<router::options*>(o)->retry; });
     into.add(router::options::list(), [](void* o) { return o; });
@@ -62,7 +62,7 @@ class troupe_replicas final : public policy {
  public:
   troupe_replicas(const policy_context& of, std::uint64_t seed, balancing::policy_kind by)
       : of_(of),
-        settings_(options_with(of.settings).value().balance),
+        settings_(options_with(of.settings).value().balancing),
         set_(settings_, mix(seed), time_point{}),
         policy_(balancing::make_policy(by)),
         random_(seed),
@@ -70,7 +70,7 @@ class troupe_replicas final : public policy {
         missed_(of.servers) {}
 
   std::optional<server_index> choose(const pick_request& what, time_point now) override {
-    balancing::request wanted;
+    balancing::pick_args wanted;
     wanted.group = balancing::replica_set::group_of(what.method);
     wanted.key = what.key;
     if (what.candidates.size() < present_) {
@@ -78,12 +78,12 @@ class troupe_replicas final : public policy {
       for (const server_index each : what.candidates)
         if (replicas_[each] != nobody) among_.push_back(replicas_[each]);
       std::sort(among_.begin(), among_.end());
-      wanted.among = among_;
+      wanted.subset = among_;
     }
     const auto picked = set_.pick(*policy_, wanted, random_, now);
     bounce_at_ = 0;
     if (!picked) return what.candidates[random_.below(static_cast<std::uint32_t>(what.candidates.size()))];
-    bounce_at_ = picked->bounce_at;
+    bounce_at_ = picked->redirect_threshold;
     set_.began(*picked, now);
     under_way_[picked->replica].push_back({now, *picked});
     return servers_[picked->replica];
@@ -103,7 +103,7 @@ class troupe_replicas final : public policy {
     how.depth = found->what.depth;
     how.outcome = outcome_of(what.how);
     how.load = what.load;
-    const std::uint32_t life = found->what.life;
+    const std::uint32_t life = found->what.generation;
     *found = all.back();
     all.pop_back();
     set_.ended(at, life, how, now);
@@ -122,13 +122,13 @@ class troupe_replicas final : public policy {
   void keep_alive(server_index server, bool answered) override {
     missed_[server] = answered ? 0 : missed_[server] + 1;
     if (replicas_[server] != nobody)
-      set_.set(replicas_[server], balancing::health_flag::silent, missed_[server] >= silent_after);
+      set_.set(replicas_[server], balancing::health_flag::unresponsive, missed_[server] >= silent_after);
   }
 
   // As membership tells a router: who comes back is a new replica, without history.
   void appeared(server_index which, time_point) override {
     if (replicas_[which] != nobody) return;
-    balancing::replica_facts facts;
+    balancing::replica_info facts;
     facts.node = {which + 1};
     facts.name = "s" + std::to_string(which);
     if (which < of_.zones.size()) facts.distance = distance_of(of_.zones[which]);

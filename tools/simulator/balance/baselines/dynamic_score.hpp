@@ -16,7 +16,7 @@ std::unique_ptr<policy> make_dynamic_score(const policy_context& of, std::uint64
 /// The same statistics and ejection under another of our policies.
 std::unique_ptr<policy> make_troupe(const policy_context& of, std::uint64_t seed, balancing::policy_kind by);
 
-/// Adds an option of balance, retry or routing that is to differ: of ours all have the first, and only the
+/// Adds an option of balancing, retry or routing that is to differ: of ours all have the first, and only the
 /// whole router the others. Errors: invalid_argument, for a name that is none, and for a value out of its
 /// bounds.
 result<void> read_setting(std::string_view name, std::string_view value, settings& into);

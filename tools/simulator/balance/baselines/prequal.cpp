@@ -201,7 +201,7 @@ void prequal::pool(server_index from, const rpc::load_report& load, time_point n
   const auto servers = static_cast<double>(reach_ == 0 ? present_.size() : reach_);
   const double uses = prequal_reuse(pool_size, servers, inflow, how_.removals);
   const double whole = std::floor(uses);
-  const auto rounded = static_cast<std::uint32_t>(whole) + (random_.unit() < uses - whole ? 1u : 0u);
+  const auto rounded = static_cast<std::uint32_t>(whole) + (random_.uniform() < uses - whole ? 1u : 0u);
   pool_.add({from, now, load.in_flight, latency_of(load, workers_, how_.latency), service, rounded});
 }
 
@@ -235,8 +235,8 @@ class yarp_p2c final : public policy {
   void probe(time_point now, std::vector<server_index>& out) override {
     if (now < next_poll_) return;
     // Routers poll at times of their own.
-    next_poll_ =
-        now + (next_poll_ == time_point{} ? from_seconds(random_.unit() * to_seconds(yarp_poll)) : yarp_poll);
+    next_poll_ = now + (next_poll_ == time_point{} ? from_seconds(random_.uniform() * to_seconds(yarp_poll))
+                                                   : yarp_poll);
     out.insert(out.end(), present_.begin(), present_.end());
   }
   void probed(server_index from, const rpc::load_report& load, duration, time_point) override {

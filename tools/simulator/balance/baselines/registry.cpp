@@ -118,7 +118,7 @@ result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_
   if (const auto quantile = quantile_of(name)) return make_prequal(of, seed, {.hot_above = *quantile});
   std::string known;
   for (const auto& each : all_policies()) known += (known.empty() ? "" : ", ") + each.name;
-  return {code::invalid_argument, "there is no contender called " + std::string(name) + ": take one of " +
+  return {code::invalid_argument, "there is no policy called " + std::string(name) + ": take one of " +
                                       known + ", hcl_q.99 for HCL at that quantile, or " +
                                       std::string(troupe_prefix) +
                                       "hcl for that policy over our own statistics"};

@@ -84,7 +84,7 @@ class weighted_round_robin final : public policy {
     const double mean = plain ? 1 : sum / static_cast<double>(known);
     for (auto& each : nodes_) {
       each.share = plain || each.share <= 0 ? 1 : each.share / mean;
-      if (!plain || !plain_) each.deadline = reached_ + random_.unit() / each.share;
+      if (!plain || !plain_) each.deadline = reached_ + random_.uniform() / each.share;
     }
     plain_ = plain;
   }

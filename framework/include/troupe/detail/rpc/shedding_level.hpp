@@ -21,7 +21,7 @@ struct assigned_level {
 /// In [0, 1]. Requests with a lower level are shed first.
 inline double shedding_level(assigned_level assigned, const trace_context& trace,
                              std::uint64_t wall_seconds) {
-  return assigned.value != 0 ? (assigned.value - 0.5) / 255 : trace.level(wall_seconds);
+  return assigned.value != 0 ? (assigned.value - 0.5) / 255 : trace.shedding_priority(wall_seconds);
 }
 
 }  // namespace troupe::rpc

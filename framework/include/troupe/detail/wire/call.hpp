@@ -50,7 +50,7 @@ struct attempt_head {
   call_id call;        // the same in every attempt
   std::uint8_t number = 1;
   rpc::criticality criticality = rpc::criticality::normal;
-  std::uint32_t bounce_at = 0;      // 0: never; the only thing to say over a link without feature::bouncing
+  std::uint32_t bounce_at = 0;      // 0: never; the only thing to say over a link without feature::redirects
   duration remaining{0};            // read: at most 24 h; written: at least 1 us
   std::uint32_t stream_credit = 0;  // what a stream of results begins with; written: 0 where there is none
   std::uint32_t sent = 0;           // when, in us by its sender's clock, modulo 2^32; 0: it does not tell
@@ -93,8 +93,8 @@ class request_envelope {
   bool is_forwarded() const { return request_.asReader().hasOnBehalfOf(); }
   /// Identifies the original caller of a nested or forwarded call; 0 for any other.
   std::uint64_t origin_hash() const;
-  void set_level(rpc::assigned_level level) { request_.setLevel(level.value); }
-  rpc::assigned_level level() const { return {request_.asReader().getLevel()}; }
+  void set_level(rpc::assigned_level level) { request_.setSheddingPriority(level.value); }
+  rpc::assigned_level level() const { return {request_.asReader().getSheddingPriority()}; }
   /// As often as there are attempts.
   void stamp(const attempt_head& what, const rpc::trace_context& trace);
 
@@ -134,7 +134,7 @@ enum class ending : std::uint8_t {
 struct failure {
   troupe::code code = code::unknown;  // never ok
   ending how = ending::refused;
-  rpc::advice advice = rpc::advice::may_retry;
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;
   std::string_view text;
   node_id owner{};  // of the virtual actor that it was for, where it bounced for that
 };
@@ -163,7 +163,7 @@ class reply_envelope {
   rpc::load_report load();
   /// The results are the head of a stream. `credit`: for what its caller sends.
   void open_stream(std::uint32_t credit = 0) {
-    reply_.setOpens(true);
+    reply_.setOpensStream(true);
     reply_.setStreamCredit(credit);
   }
   /// After `fail`; its text lives as long as this.

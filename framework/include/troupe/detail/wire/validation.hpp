@@ -35,10 +35,10 @@ std::string_view describe(message_defect defect);
 
 /// Follows every pointer that a reader with this nesting limit can reach. The time is linear in the number of
 /// pointers and does not depend on the amount of other data. Thread-safe.
-message_defect validate(capnp::MessageReader& message, int nesting_max);
+message_defect validate(capnp::MessageReader& message, int max_nesting_depth);
 
 /// The same for a message in the standard stream framing. Does not allocate if the message has one segment.
 /// Throws kj::Exception if the segment table is invalid or has more than `segments_max` entries.
-message_defect validate(std::span<const capnp::word> framed, int nesting_max);
+message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth);
 
 }  // namespace troupe::wire

@@ -35,7 +35,7 @@ struct service_entry {
 };
 
 /// What a node offers: one document per node, written by its owner, versioned as a whole. A higher
-/// version replaces a lower one within an epoch. At most `options::registration_bytes_max` encoded.
+/// version replaces a lower one within an epoch. At most `options::max_registration_bytes` encoded.
 struct registration {
   std::uint64_t version = 0;
   std::string zone;  // empty: unknown
@@ -47,7 +47,8 @@ struct registration {
 struct attributes {
   std::string name;  // 1 to 64 bytes, unique in the cluster
   endpoint address;
-  std::vector<node_id> lossy;  // peers that it sees packets lost to or from; at most `lossy_max`, ascending
+  /// Peers that it sees packets lost to or from; at most `max_lossy_peers`, ascending.
+  std::vector<node_id> lossy_peers;
   friend bool operator==(const attributes&, const attributes&) = default;
 };
 std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address,
@@ -60,12 +61,13 @@ struct update {
   std::uint64_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
-  std::uint8_t worker_lag = 0;      // how far its dispatcher lags: 0 (not at all) to `worker_lag_max`
-  std::uint8_t accuser_health = 0;  // the accuser's local health when it said so: 0 is healthy
-  node_id accuser;                  // who says so; 0 unless state is suspect or dead
-  std::shared_ptr<const attributes> who;
+  std::uint8_t worker_lag = 0;       // how far its dispatcher lags: 0 (not at all) to `max_worker_lag`
+  std::uint8_t reporter_health = 0;  // the accuser's local health when it said so: 0 is healthy
+  node_id reporter;                  // who says so; 0 unless state is suspect or dead
+  std::shared_ptr<const membership::attributes> attributes;
   std::uint64_t registration_version = 0;
-  std::shared_ptr<const registration> document;  // null where the receiver is likely to have it
+  std::shared_ptr<const membership::registration>
+      registration;  // null where the receiver is likely to have it
 
   /// Compares what the pointers point to.
   friend bool operator==(const update& one, const update& other);
@@ -87,10 +89,10 @@ struct packet {
 };
 
 /// Bounds of one value on the wire; the codec refuses what is beyond them.
-inline constexpr std::size_t services_max = 1024;
-inline constexpr std::uint32_t weight_max = 10'000;
-inline constexpr std::uint8_t worker_lag_max = 3;
-inline constexpr std::size_t lossy_max = 8;
+inline constexpr std::size_t max_services = 1024;
+inline constexpr std::uint32_t max_weight = 10'000;
+inline constexpr std::uint8_t max_worker_lag = 3;
+inline constexpr std::size_t max_lossy_peers = 8;
 
 /// Upper bounds of what a value takes on the wire, in bytes (idl/troupe/gossip.capnp). A packet takes at
 /// most `packet_overhead_bytes` and the sum over its updates.
@@ -100,7 +102,7 @@ std::size_t size_bound(const update& what);
 std::size_t size_bound(const packet& what);
 
 /// True when all lengths and numbers of a document are within the bounds above.
-bool is_sensible(const registration& document);
-bool is_sensible(const attributes& what);
+bool is_within_limits(const registration& document);
+bool is_within_limits(const attributes& what);
 
 }  // namespace troupe::membership

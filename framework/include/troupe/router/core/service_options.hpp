@@ -1,5 +1,5 @@
 // What may be chosen for one service: its policy, its aperture, and weights of the score and other options of
-// balance and retry that differ from the others'.
+// balancing and retry that differ from the others'.
 //
 // It comes from four places. An order to a running node goes before the node's options (which the cluster
 // file writes), these before what the interface's author declared, and that before options::policy.
@@ -29,24 +29,25 @@ struct service_options {
   std::optional<balancing::policy_kind> policy;  // none: as it is
   std::vector<weight_setting> weights;           // of other terms: as they are
   std::optional<std::uint32_t> aperture;         // as options::aperture; none: as it is
-  std::vector<option_setting> changes;           // "balance.warm_up", "retry.attempts_max"; later ones count
+  std::vector<option_setting>
+      overrides;  // "balancing.slow_start_window", "retry.max_attempts"; later ones count
 
   /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the
-  /// sections balance and retry with the section before it. Errors: invalid_argument, for a name that is
+  /// sections balancing and retry with the section before it. Errors: invalid_argument, for a name that is
   /// none, with what was probably meant, and for a value out of its bounds.
   result<void> set(std::string_view written, std::string_view value);
 
   /// The options of all services with what is said here changed. Errors: invalid_argument, for what `set`
   /// would refuse, and for options that do not fit together.
-  result<balancing::options> over(const balancing::options& all) const;
-  result<retry::options> over(const retry::options& all) const;
+  result<balancing::options> apply_to(const balancing::options& all) const;
+  result<retry::options> apply_to(const retry::options& all) const;
 
   /// Policy and aperture.
   static option_list<service_options> list();
 };
 
 /// All names that service_options::set takes.
-std::vector<std::string> names_for_services();
+std::vector<std::string> settable_option_names();
 
 /// A service's name and its options in one line: "shop.Cart:policy=consistent_hash,aperture=64,load=.5".
 /// Errors: invalid_argument, saying which part means nothing and what there is.
@@ -56,7 +57,7 @@ struct named_service_options {
 };
 result<named_service_options> parse_service_options(std::string_view text);
 /// The same line, from the options.
-std::string to_text(const named_service_options& of);
+std::string format_service_options(const named_service_options& of);
 
 /// The parts of such a line, not yet looked at.
 struct service_line {

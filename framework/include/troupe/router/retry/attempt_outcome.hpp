@@ -9,10 +9,10 @@ namespace troupe::retry {
 /// How far an attempt got.
 enum class attempt_outcome : std::uint8_t {
   never_sent,  // no byte left this node
-  bounced,     // it came back unexecuted, as it was to where it met too many others
-  refused,     // the replica said: not executed (overloaded, draining, not served here, expired)
+  redirected,  // it came back unexecuted, as it was to where it met too many others
+  rejected,    // the replica said: not executed (overloaded, draining, not served here, expired)
   lost,        // sent, and no answer will come: it may have been executed
-  answered,    // executed: a result or an application error. Final
+  responded,   // executed: a result or an application error. Final
 };
 
 std::string_view to_string(attempt_outcome value);

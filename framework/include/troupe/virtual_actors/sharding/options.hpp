@@ -1,4 +1,4 @@
-// How the virtual actors of a service are kept: hosting::actors, whose list has the bounds.
+// How the virtual actors of a service are kept: service_config::actors, whose list has the bounds.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ enum class consistency : std::uint8_t {
 };
 
 /// What a node does that reaches less than half of the members it knew.
-enum class minority : std::uint8_t { refuse, serve };
+enum class minority_policy : std::uint8_t { reject, serve };
 
 }  // namespace troupe
 
@@ -29,18 +29,19 @@ namespace troupe::sharding {
 
 struct options {
   troupe::consistency consistency = consistency::fence;
-  troupe::minority minority = minority::refuse;
+  troupe::minority_policy minority = minority_policy::reject;
   /// The keys of a dead node wait a tenth longer. The directory is read at least five times in it.
   duration lease = 1s;
   /// Actors move to a replica that has joined within about that time, evenly.
-  duration move_within = 5s;
+  duration rebalance_window = 5s;
   /// An actor that nobody has called for so long is deactivated.
-  duration idle = 15min;
+  duration idle_timeout = 15min;
   // Beyond either, the idlest are deactivated.
-  std::uint32_t live_max = 2'000'000;
-  std::uint64_t bytes_max = 0;  // of objects, keys and states; 0: half of the machine's, or of the cgroup's
+  std::uint32_t max_activations = 2'000'000;
+  /// Of objects, keys and states; 0: half of the machine's, or of the cgroup's.
+  std::uint64_t max_memory_bytes = 0;
   /// Calls that wait for one actor. Further ones fail, so that one key does not take the room of all.
-  std::uint32_t waiting_max = 256;
+  std::uint32_t max_queued_calls = 256;
 };
 
 }  // namespace troupe::sharding

@@ -23,19 +23,19 @@ struct row {
   std::string bytes;
 };
 
-enum class saved : bool { stale, yes };
+enum class save_result : bool { conflict, ok };
 
 /// One page of rows.
-struct range {
+struct scan_range {
   /// Those with reminders, without their bytes.
-  struct reminders {
+  struct reminder_filter {
     std::string service;
     std::uint64_t until = 0;
     std::string shards;  // a character for each: '1' where it is wanted
   };
-  std::optional<reminders> due;  // these, by `due` and key. None: all, by service and key
-  row after;                     // the last one of the page before, if any
-  std::uint32_t most = 256;
+  std::optional<reminder_filter> due;  // these, by `due` and key. None: all, by service and key
+  row after;                           // the last one of the page before, if any
+  std::uint32_t limit = 256;
 };
 
 template <class Value>
@@ -51,8 +51,8 @@ class store {
   virtual void load(row known, callback<row> done) = 0;
   /// Where the row has the version before `next`'s, or is not there. After an error it may have been saved,
   /// or may still be.
-  virtual void save(row next, callback<saved> done) = 0;
-  virtual void scan(range which, callback<std::vector<row>> done) = 0;
+  virtual void save(row next, callback<save_result> done) = 0;
+  virtual void scan(scan_range which, callback<std::vector<row>> done) = 0;
 };
 
 enum class if_missing : bool { fail, create };

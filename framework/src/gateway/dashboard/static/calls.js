@@ -26,10 +26,10 @@ const makeCall = ({name}) => {
       say(link, `${call.service}.${call.method}`);
       say(cells[0], clock(call.endedAt));
       mark(cells[2], kindOf(call.code), call.code);
-      say(cells[3], duration(call.tookMicros));
+      say(cells[3], duration(call.elapsedMicros));
       say(cells[4], String(call.attempts.length));
       say(cells[5], call.by);
-      say(cells[6], call.keptFor);
+      say(cells[6], call.recordReason);
     }
     link.closest("tr").classList.toggle("selected", call.name === selected);
     call.name === selected ? link.setAttribute("aria-current", "true") : link.removeAttribute("aria-current");
@@ -38,12 +38,12 @@ const makeCall = ({name}) => {
 
 function attemptText(one, number) {
   const facts = [
-    ["Chosen", one.whyChosen],
-    ["Outcome", one.outcome],
-    ["Then", one.whatFollowed],
+    ["Chosen", one.pickReason],
+    ["Outcome", one.outcomeDetail],
+    ["Then", one.nextStep],
   ];
   if (one.score >= 0) {
-    const next = one.runnerUp > 0 ? `, the next best had ${one.runnerUp.toFixed(3)}` : "";
+    const next = one.runnerUpScore > 0 ? `, the next best had ${one.runnerUpScore.toFixed(3)}` : "";
     const terms = one.terms.length ? ` = ${sumText(one.terms)}` : "";
     facts.splice(1, 0, [
       "Score",
@@ -56,16 +56,16 @@ function attemptText(one, number) {
 const madeLink = call =>
   element("a", {
     href: `#calls/${encodeURIComponent(call.name)}`,
-    text: `${call.service}.${call.method}, ${call.code} after ${duration(call.tookMicros)}`,
+    text: `${call.service}.${call.method}, ${call.code} after ${duration(call.elapsedMicros)}`,
   });
 
 /// A line of the waterfall: when it began and ended within the call, and why.
 function attemptItem(call, one, number) {
-  const whole = Math.max(Number(call.tookMicros), 1);
-  const [start, took] = [one.startedMicros, one.tookMicros].map(Number);
+  const whole = Math.max(Number(call.elapsedMicros), 1);
+  const [start, took] = [one.startedMicros, one.elapsedMicros].map(Number);
   const {title, facts} = attemptText(one, number);
   const state = element("span");
-  mark(state, kindOf(one.code), one.code === "OK" ? "OK" : one.code || one.fate);
+  mark(state, kindOf(one.code), one.code === "OK" ? "OK" : one.code || one.outcome);
   const span = element("span", {class: `span ${kindOf(one.code)}`});
   span.style.left = `${Math.min((100 * start) / whole, 99)}%`;
   span.style.width = `${Math.min((100 * took) / whole, 100 - Math.min((100 * start) / whole, 99))}%`;
@@ -103,16 +103,16 @@ function drawSelected() {
   mark(
     byId("call-result"),
     kindOf(call.code),
-    `${call.code} after ${duration(call.tookMicros)} of ${duration(call.allowedMicros)}${call.text ? `: ${call.text}` : ""}`,
+    `${call.code} after ${duration(call.elapsedMicros)} of ${duration(call.timeoutMicros)}${call.message ? `: ${call.message}` : ""}`,
   );
   say(
     byId("call-facts"),
     [
       `called by ${call.by} at ${clock(call.endedAt)}`,
-      call.safety,
+      `idempotency ${call.idempotency}`,
       `policy ${call.policy}`,
-      `kept because: ${call.keptFor}`,
-      call.goesOn && `goes on with the stream of ${call.goesOn}`,
+      `kept because: ${call.recordReason}`,
+      call.resumption && `goes on with the stream of ${call.resumption}`,
       call.name,
     ]
       .filter(Boolean)
@@ -159,7 +159,7 @@ async function learnTrace(name) {
   learn(answers);
   if (name !== selected) return;
   for (const call of answers.flatMap(([, {calls}]) => calls))
-    madeFor.set(call.parent, [...(madeFor.get(call.parent) ?? []), call]);
+    madeFor.set(call.parentSpan, [...(madeFor.get(call.parentSpan) ?? []), call]);
   shown = null;
 }
 
@@ -182,8 +182,8 @@ failedOnly.addEventListener("change", draw);
 export async function refresh(members) {
   const services = [...new Set(members.flatMap(one => one.services))].filter(name => name !== adminService).sort();
   options(service, [["", "all"], ...services.map(name => [name, name]), [adminService, adminService]]);
-  const most = Math.min(200, Math.max(4, Math.floor(answeredAtMost / Math.max(members.length, 1))));
-  const {answers, missing} = await askAll("calls", {service: service.value, most});
+  const limit = Math.min(200, Math.max(4, Math.floor(answeredAtMost / Math.max(members.length, 1))));
+  const {answers, missing} = await askAll("calls", {service: service.value, limit});
   learn(answers);
   draw();
   const denial = missing.map(([, error]) => error).find(error => error.code === "permission_denied");

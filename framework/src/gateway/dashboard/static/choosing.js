@@ -20,7 +20,7 @@ const rules = {
   weighted: "Each is chosen in proportion to its static weight.",
   weighted_by_metrics: "Each is chosen in proportion to a weight that is measured.",
   random: "All are equally likely.",
-  random_two_choices: "Of two drawn at random, the one with fewer calls of this node in flight is chosen.",
+  least_request: "Of two drawn at random, the one with fewer calls of this node in flight is chosen.",
   least_loaded: "Of two drawn at random, the one with less load per capacity is chosen.",
   peak_ewma: "Of two drawn at random, the one with less expected latency is chosen.",
   consistent_hash:

@@ -28,9 +28,9 @@ const lags = [
 
 function remark(one) {
   const all = [];
-  if (one.accuser) all.push(`${one.state === "dead" ? "declared dead" : "suspected"} by ${one.accuser}`);
-  if (one.degraded) all.push(`its packets get lost, say ${one.observers.join(", ")}`);
-  else if (one.observers?.length) all.push(`packets lost, says ${one.observers.join(", ")}`);
+  if (one.reporter) all.push(`${one.state === "dead" ? "declared dead" : "suspected"} by ${one.reporter}`);
+  if (one.degraded) all.push(`its packets get lost, say ${one.lossReporters.join(", ")}`);
+  else if (one.lossReporters?.length) all.push(`packets lost, says ${one.lossReporters.join(", ")}`);
   for (const service of one.stuckServices ?? []) all.push(`${service} is stuck`);
   if (one.workerLag > 0) all.push(lags[one.workerLag] ?? `worker lag ${one.workerLag}`);
   return all.join("; ") || "–";
@@ -39,7 +39,7 @@ function remark(one) {
 async function confirmDrain(node) {
   const done = `${node} finishes what it has, leaves and ends.`;
   const {answer} = await inquire({title: `Drain ${node}?`, text: done, buttons: [["drain", "Drain"]]});
-  return answer && {node, message: {why: "an order on the gateway's page"}, done};
+  return answer && {node, message: {reason: "an order on the gateway's page"}, done};
 }
 
 const makeMember = ({name}) => {
@@ -88,7 +88,7 @@ const eventKinds = {
 };
 function eventText(one) {
   const serving = one.services > 1 ? `, ${count(one.services - 1, "service")}` : ""; // besides troupe.Admin
-  const by = one.accuser ? ` by ${one.accuser}` : "";
+  const by = one.reporter ? ` by ${one.reporter}` : "";
   switch (one.kind) {
     case "joined":
       return `joined: ${one.mode}${serving}`;
@@ -97,7 +97,7 @@ function eventText(one) {
     case "refuted":
       return "refuted the suspicion";
     case "died":
-      return `died${one.accuser ? `, says ${one.accuser}` : ""}`;
+      return `died${one.reporter ? `, says ${one.reporter}` : ""}`;
     case "left":
       return "left";
     case "forgotten":
@@ -148,7 +148,7 @@ export function note(event) {
 }
 
 export function refresh(all, seeds = []) {
-  sayOrHide(byId("seeds"), seeds.map(one => `The seed ${one.address} does not answer: ${one.problem}`).join(" "));
+  sayOrHide(byId("seeds"), seeds.map(one => `The seed ${one.address} does not answer: ${one.error}`).join(" "));
   const named = (a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, "en", {numeric: true});
   members = [...all].sort(named);
   draw();

@@ -20,9 +20,9 @@ export class Totals {
 
   static of(method) {
     const made = new Totals();
-    made.ended = method.ended.map(Number);
-    made.took = method.took.map(bucket => Number(bucket.count));
-    made.bounds = method.took.map(bucket => Number(bucket.atMostMicros));
+    made.ended = method.countsByCode.map(Number);
+    made.took = method.durations.map(bucket => Number(bucket.count));
+    made.bounds = method.durations.map(bucket => Number(bucket.upperBoundMicros));
     return made;
   }
   /// What came since; all of it where the replica was started anew.

@@ -78,8 +78,8 @@ async function askForFault(service, node) {
     ],
   });
   const numbers = ["delay", "fail", "refuse"].map(name => (answer === "begin" ? Number(values[name]) : 0));
-  const [delayMs, failPercent, refusePercent] = numbers;
-  const message = {service, delayMicros: String(delayMs * 1000), failPercent, refusePercent};
+  const [delayMs, failPercent, rejectPercent] = numbers;
+  const message = {service, delayMicros: String(delayMs * 1000), failPercent, rejectPercent};
   const done = `${service} on ${node} has ${numbers.some(Boolean) ? "a fault from now on" : "no fault any more"}.`;
   return answer && {node, message, done};
 }
@@ -96,7 +96,7 @@ const makeReplica = (service, {name}) => {
       say(cells[7], String(one.queued));
       say(cells[8], duration(one.queueMicros));
       say(cells[9], String(one.streams));
-      say(cells[10], String(one.refused));
+      say(cells[10], String(one.rejected));
       say(cells[11], one.actors ? String(one.actors.live) : "–");
       if (!button.parentNode) cells[12].append(button);
     },

@@ -3,7 +3,7 @@
 import {element, keep, say} from "./dom.js";
 
 const meanings = {
-  barred: "ejected, tried again by one call, or its link does not answer",
+  ejected: "ejected, tried again by one call, or its link does not answer",
   cost: "how long a success is expected to take",
   load: "how full it is",
   zone: "how far away it is",

@@ -86,23 +86,23 @@ class postgres_database final : public database {
     return rows_of(server_.run(postgres_load, keys_and_versions(known)));
   }
 
-  result<std::vector<saved>> save(std::span<const row> next) override {
+  result<std::vector<save_result>> save(std::span<const row> next) override {
     auto columns = keys_and_versions(next);
     columns.push_back(column(next, &row::shard));
     columns.push_back(column(next, &row::due));
     columns.push_back(column(next, &row::bytes, element::bytea));
     const auto given = server_.run(postgres_save, columns);
     if (!given) return given.error();
-    std::vector<saved> outcomes(next.size(), saved::yes);
+    std::vector<save_result> outcomes(next.size(), save_result::ok);
     if (static_cast<std::size_t>(given->size()) == next.size()) return outcomes;
     std::set<std::pair<std::string, std::string>> written;
     for (int i = 0; i < given->size(); ++i) written.emplace(given->bytes(i, 0), given->bytes(i, 1));
     for (std::size_t i = 0; i < next.size(); ++i)
-      if (!written.contains({next[i].service, next[i].key})) outcomes[i] = saved::stale;
+      if (!written.contains({next[i].service, next[i].key})) outcomes[i] = save_result::conflict;
     return outcomes;
   }
 
-  result<std::vector<row>> scan(const range& which) override {
+  result<std::vector<row>> scan(const scan_range& which) override {
     const auto& [due, after, most] = which;
     if (!due) return rows_of(server_.run(postgres_list, {after.service, after.key, postgres_number(most)}));
     return rows_of(

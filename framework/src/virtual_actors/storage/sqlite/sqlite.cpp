@@ -117,8 +117,8 @@ class sqlite_database final : public database {
     return found;
   }
 
-  result<std::vector<saved>> save(std::span<const row> next) override {
-    std::vector<saved> outcomes;
+  result<std::vector<save_result>> save(std::span<const row> next) override {
+    std::vector<save_result> outcomes;
     std::vector<row> none;
     int is_gone = 0;
     sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &is_gone);
@@ -128,13 +128,13 @@ class sqlite_database final : public database {
     for (const auto& each : next) {
       if (!save_.run(none, each.service, each.key, each.version, each.shard, each.due, each.bytes))
         return failure();
-      outcomes.push_back(sqlite3_changes(file_.get()) == 1 ? saved::yes : saved::stale);
+      outcomes.push_back(sqlite3_changes(file_.get()) == 1 ? save_result::ok : save_result::conflict);
     }
     if (!execute("COMMIT")) return failure();
     return outcomes;
   }
 
-  result<std::vector<row>> scan(const range& which) override {
+  result<std::vector<row>> scan(const scan_range& which) override {
     std::vector<row> page;
     const auto& [due, after, most] = which;
     const bool done =

@@ -11,7 +11,7 @@ struct Named {
 }
 
 # Inherited by services of other files.
-interface Base $Troupe.service("lib.Base") $Troupe.safety(readOnly) $Troupe.timeout("50ms") {
+interface Base $Troupe.service("lib.Base") $Troupe.idempotency(readOnly) $Troupe.timeout("50ms") {
   ping @0 ();
   version @1 () -> (text :Text) $Troupe.timeout("1.5s");
 }

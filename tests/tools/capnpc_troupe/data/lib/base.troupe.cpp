@@ -9,14 +9,14 @@ constexpr ::troupe::method_descriptor Base_methods[] = {
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 0, .name = "ping",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(50);
        return traits;
      }()},
     {.interface_id = 0x9f782a3d52794840ULL, .ordinal = 1, .name = "version",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
-       traits.safety = ::troupe::rpc::safety::read_only;
+       traits.idempotency = ::troupe::rpc::idempotency::read_only;
        traits.timeout = ::std::chrono::milliseconds(1500);
        return traits;
      }()},

@@ -16,15 +16,15 @@ class BaseService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// ping @0, readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, within 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, within 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
   template <class Served_>
-  static constexpr auto left_out_by() {
+  static constexpr auto unimplemented_by() {
     return ::std::array{
         requires { { &Served_::ping } -> ::std::same_as<decltype(&BaseService::ping)>; },
         requires { { &Served_::version } -> ::std::same_as<decltype(&BaseService::version)>; },

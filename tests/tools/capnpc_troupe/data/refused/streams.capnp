@@ -21,6 +21,6 @@ interface Feed $Troupe.service("news.Feed") {
   boxed @3 () -> (boxes :Troupe.Stream(Box(Text)));
   untyped @4 () -> (items :Troupe.Stream);
   shelves @5 () -> (shelves :Troupe.Stream(Shelf));
-  quick @7 () -> () $Troupe.idle("30s");
+  quick @7 () -> () $Troupe.streamIdleTimeout("30s");
   upload @6 (lines :Troupe.Stream(Text), more :Troupe.Stream(Text));
 }

@@ -5,7 +5,7 @@ interface Base $Troupe.virtualActor {
   ping @0 ();
 }
 interface Account extends(Base) $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.policy("random") {
-  get @0 (name :Text $Troupe.affinityKey) $Troupe.safety(readOnly) $Troupe.hedge(true);
+  get @0 (name :Text $Troupe.affinityKey) $Troupe.idempotency(readOnly) $Troupe.hedge(true);
   find @1 (number :UInt64 $Troupe.affinityKey);
   watch @2 (name :Text $Troupe.affinityKey) -> (lines :Troupe.Stream(Text));
 }

@@ -6,5 +6,5 @@ using import "../common/money.capnp".Money;
 $Cxx.namespace("stock");
 
 interface Desk $Troupe.service("stock.Desk") $Troupe.timeout("2s") {
-  priceOf @0 (item :Text) -> (price :Money) $Troupe.safety(readOnly);
+  priceOf @0 (item :Text) -> (price :Money) $Troupe.idempotency(readOnly);
 }

@@ -1,6 +1,6 @@
 // As many answers of several calls as are needed: two of three replicas, the first of five.
 //
-//   for (auto& answer : co_await when_any(2, std::move(asked)))      // in the order of `asked`
+//   for (auto& answer : co_await when_quorum(2, std::move(asked)))      // in the order of `asked`
 //     if (answer && *answer) ...
 //
 // The handler goes on once so many calls have succeeded, or so many have failed that the others are too few.
@@ -42,7 +42,7 @@ struct quorum {
 
 /// Only in a handler. More than there are calls means all of them.
 template <class Results, class Response>
-auto when_any(std::size_t enough, std::vector<call<Results, Response>> calls) {
+auto when_quorum(std::size_t enough, std::vector<call<Results, Response>> calls) {
   using quorum = internal::quorum<Response>;
   class awaiter : public internal::resumable<quorum> {
    public:
@@ -57,14 +57,14 @@ auto when_any(std::size_t enough, std::vector<call<Results, Response>> calls) {
       auto& all = cell->value;
       all.made.reserve(calls_.size());
       for (std::size_t i = 0; i < calls_.size() && !all.is_decided; ++i) {
-        all.made.push_back(std::move(calls_[i]).begin([cell, i](Response answer) {
+        all.made.push_back(std::move(calls_[i]).start([cell, i](Response answer) {
           if (!cell->is_awaited() || cell->value.is_decided) return;
           cell->value.take(i, std::move(answer));
-          if (i < cell->value.made.size()) cell->value.made[i].let_go();
+          if (i < cell->value.made.size()) cell->value.made[i].detach();
           if (cell->value.is_decided) cell->resume();
         }));
         // It may have been answered while it was made.
-        if (all.answers[i]) all.made[i].let_go();
+        if (all.answers[i]) all.made[i].detach();
       }
       if (!all.is_decided) cell->suspend(handler);
       return !all.is_decided;

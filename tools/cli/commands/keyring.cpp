@@ -1,4 +1,4 @@
-// keys: what gossip is sealed with, on which node, and how it is changed while everything runs.
+// keyring: what gossip is sealed with, on which node, and how it is changed while everything runs.
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -25,7 +25,7 @@ void show_keys(const common_options& common) {
     std::string primary;
     json keys = json::array();
     for (const auto& key : one.keys) {
-      keys.push_back(json::object({{"id", key.id}, {"standing", key.standing}, {"primary", key.primary}}));
+      keys.push_back(json::object({{"id", key.id}, {"state", key.standing}, {"primary", key.primary}}));
       if (key.primary)
         primary = key.id;
       else if (key.standing == "held")
@@ -34,11 +34,11 @@ void show_keys(const common_options& common) {
         retired.push_back(key.id);
     }
     nodes.push_back(json::object({{"node", one.node},
-                                  {"answers", one.answers},
-                                  {"sealed", one.sealed},
+                                  {"reachable", one.answers},
+                                  {"encrypted", one.sealed},
                                   {"keys", std::move(keys)},
-                                  {"keptIn", one.kept},
-                                  {"problem", one.problem}}));
+                                  {"file", one.kept},
+                                  {"error", one.problem}}));
     const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
     if (!one.answers)
       shown.add({one.node, {"does not answer", colour::yellow}, "", "", ""});
@@ -76,7 +76,7 @@ void make(const common_options& common, const std::string& file) {
 
 void keys(const common_options& common, const key_options& wanted) {
   if (wanted.compromised && wanted.action != "retire")
-    throw stopped(usage_error, "--compromised belongs to keys retire ID");
+    throw stopped(usage_error, "--compromised belongs to keyring retire ID");
   if (wanted.action.empty()) return show_keys(common);
   if (wanted.action == "new") return make(common, wanted.what);
   run_keyring_command(common, wanted);
@@ -84,16 +84,16 @@ void keys(const common_options& common, const key_options& wanted) {
 
 }  // namespace
 
-void add_keys_command(command_line& to) {
+void add_keyring_command(command_line& to) {
   const auto wanted = std::make_shared<key_options>();
   auto* command = to.add_command(
-      "keys", "Shows what gossip is sealed with, and changes it while everything runs.",
-      "  troupe keys                          which node has which keys\n"
-      "  troupe keys new FILE                 a keyring to start with; a copy for every node: --keyring "
+      "keyring", "Shows what gossip is sealed with, and changes it while everything runs.",
+      "  troupe keyring                          which node has which keys\n"
+      "  troupe keyring new FILE                 a keyring to start with; a copy for every node: --keyring "
       "FILE\n"
-      "  troupe keys install                  1. a new key, which every node learns\n"
-      "  troupe keys use 3f9a01bc             2. seal with it, once every node has it\n"
-      "  troupe keys retire 51c2e07d          3. take the old one out\n"
+      "  troupe keyring install                  1. a new key, which every node learns\n"
+      "  troupe keyring use 3f9a01bc             2. seal with it, once every node has it\n"
+      "  troupe keyring retire 51c2e07d          3. take the old one out\n"
       "\nA node that was away meanwhile comes back by itself, for three days after the old key was retired.\n"
       "A key that was stolen is retired with --compromised: it lets nobody come back. As a new key travels\n"
       "under the old one, whoever has both the old key and the traffic of the change has the new one, too:\n"
@@ -104,13 +104,13 @@ void add_keys_command(command_line& to) {
                    "new, install, use or retire; shows the keys where there is none")
       ->check(CLI::IsMember({"new", "install", "use", "retire"}));
   command->add_option(
-      "WHAT", wanted->what,
+      "ARG", wanted->what,
       "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
       "else a new one; use, "
       "retire: its ID");
   command->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
   command->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
-  command->add_flag("--anyway", wanted->anyway,
+  command->add_flag("--force", wanted->anyway,
                     "use, retire: also where a node does not answer, or is not so far");
 }
 

@@ -1,7 +1,7 @@
 // What others notice when a node gets many links in one go, as after its restart: one process of
 // examples/hello under a steady load, and this one, which dials it a thousand times at once.
 //
-//   tools/bench links --links 1000 --certificates
+//   tools/bench connections --connections 1000 --certificates
 #include <cstdio>
 #include <filesystem>
 #include <functional>
@@ -149,18 +149,18 @@ result<void> run_round(const settings& how, const std::filesystem::path& folder)
 int main(int argc, char** argv) {
   settings how;
   CLI::App app("A node gets many links at once: how long until all are served, and what its callers notice.");
-  app.add_option("--links", how.links, "how many")->check(CLI::Range(1, 10'000))->capture_default_str();
+  app.add_option("--connections", how.links, "how many")->check(CLI::Range(1, 10'000))->capture_default_str();
   app.add_option("--rate", how.rate, "calls a second meanwhile")->capture_default_str();
   app.add_option("--rounds", how.rounds, "how often")->capture_default_str();
   app.add_flag("--certificates", how.certificates, "by certificate instead of by the cluster's key");
   CLI11_PARSE(app, argc, argv);
   const auto folder =
-      std::filesystem::temp_directory_path() / ("troupe-bench-links-" + std::to_string(::getpid()));
+      std::filesystem::temp_directory_path() / ("troupe-bench-connections-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
   std::printf("%9s  %10s %10s  %10s %10s  %s\n", "all in", "p99 before", "worst", "p99 during", "worst",
               "failed calls");
   for (unsigned i = 0; i < how.rounds; ++i)
     if (const auto ran = run_round(how, folder); !ran)
-      return std::fprintf(stderr, "bench_links: %s\n", ran.error().text.c_str()), 1;
+      return std::fprintf(stderr, "bench_connections: %s\n", ran.error().message.c_str()), 1;
   return 0;
 }

@@ -1,2 +1,2 @@
 # What callers notice while a node gets a thousand links.
-troupe_add_hello_benchmark(bench_links)
+troupe_add_hello_benchmark(bench_connections)

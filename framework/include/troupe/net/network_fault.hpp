@@ -5,7 +5,7 @@
 
 namespace troupe::net {
 
-struct link_fault {
+struct network_fault {
   /// Added to all that goes this way.
   duration delay{0};
   /// 0 to 100. So many of gossip's packets are lost. Links lose nothing: as by TCP, each loss holds them up,
@@ -13,7 +13,7 @@ struct link_fault {
   unsigned drop_percent = 0;
 
   bool is_cut() const { return drop_percent >= 100; }
-  friend bool operator==(const link_fault&, const link_fault&) = default;
+  friend bool operator==(const network_fault&, const network_fault&) = default;
 };
 
 }  // namespace troupe::net

@@ -1,7 +1,7 @@
 // What readers of streams notice when one of three replicas is killed, frozen, or drains: how long the next
 // number is late, and whether one is missing or comes twice.
 //
-//   tools/bench handover --streams 200 --items 100 --rounds 5
+//   tools/bench stream_failover --streams 200 --item-rate 100 --rounds 5
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -62,12 +62,12 @@ int main(int argc, char** argv) {
       "noticed.");
   settings how;
   parser.add_option("--streams", how.streams, "that are read")->check(CLI::Range(1, 1000));
-  parser.add_option("--items", how.items, "a second, of each stream")->check(CLI::Range(1, 10'000));
+  parser.add_option("--item-rate", how.items, "a second, of each stream")->check(CLI::Range(1, 10'000));
   parser.add_option("--rounds", how.rounds, "of each kind; medians are shown")->check(CLI::Range(1, 100));
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
   const auto folder =
-      std::filesystem::temp_directory_path() / ("troupe-bench-handover-" + std::to_string(::getpid()));
+      std::filesystem::temp_directory_path() / ("troupe-bench-stream_failover-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
   std::printf("%u streams of %u items/s, 3 replicas, %u rounds\n\n", how.streams, how.items, how.rounds);
   std::printf("%-9s %9s %13s %7s %13s %13s\n", "", "items", "out of place", "broken", "longest gap", "worst");
@@ -81,7 +81,7 @@ int main(int argc, char** argv) {
     std::vector<duration> gaps;
     for (unsigned round = 0; round < how.rounds; ++round) {
       const auto seen = run_round(how, number, folder);
-      if (!seen) return std::fprintf(stderr, "bench_handover: %s\n", seen.error().text.c_str()), 1;
+      if (!seen) return std::fprintf(stderr, "bench_stream_failover: %s\n", seen.error().message.c_str()), 1;
       all.items += seen->items;
       all.misplaced += seen->misplaced;
       all.broken += seen->broken;

@@ -1,4 +1,4 @@
-// can: whether somebody may call a method, and by which rule, without calling it.
+// can-i: whether somebody may call a method, and by which rule, without calling it.
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -28,8 +28,8 @@ void can(const common_options& common, const can_options& wanted) {
                        ? "node:" + wanted.who
                        : wanted.who;
   if (const auto kind = who.substr(0, who.find(':'));
-      kind != principal_kind::node && kind != principal_kind::client && kind != principal_kind::person &&
-      who != principal_kind::anonymous)
+      kind != principal_kind::node && kind != principal_kind::client &&
+      kind != principal_kind::human_operator && who != principal_kind::anonymous)
     throw stopped(
         usage_error,
         "'" + who + "' is not a principal; write node:NAME, client:NAME, operator:NAME or anonymous");
@@ -43,25 +43,25 @@ void can(const common_options& common, const can_options& wanted) {
   for (const auto& one : to.serving(service)) {
     const auto told = to.admin()
                           .mayCall(who, service, wanted.method.substr(dot + 1))
-                          .on(one.self.node)
-                          .within(ask_within)
+                          .to_node(one.id.node)
+                          .timeout(ask_within)
                           .wait();
     if (!told) {
       silent = told.error();
-      shown.add({one.name, cell("?", colour::yellow), silent->text});
-      nodes.push_back(json::object({{"node", one.name}, {"allowed", nullptr}, {"why", silent->text}}));
+      shown.add({one.name, cell("?", colour::yellow), silent->message});
+      nodes.push_back(json::object({{"node", one.name}, {"allowed", nullptr}, {"reason", silent->message}}));
       continue;
     }
     answered = true;
     allowed = allowed && told->getAllowed();
-    const auto why = wire::text_of(told->getWhy());
+    const auto why = wire::text_of(told->getReason());
     shown.add({one.name, told->getAllowed() ? cell("yes", colour::green) : cell("no", colour::red), why});
-    nodes.push_back(json::object({{"node", one.name}, {"allowed", told->getAllowed()}, {"why", why}}));
+    nodes.push_back(json::object({{"node", one.name}, {"allowed", told->getAllowed()}, {"reason", why}}));
   }
   allowed = allowed && answered;
   if (common.format == format::json)
     print_json(json::object(
-        {{"who", who}, {"method", wanted.method}, {"allowed", allowed}, {"nodes", std::move(nodes)}}));
+        {{"principal", who}, {"method", wanted.method}, {"allowed", allowed}, {"nodes", std::move(nodes)}}));
   else
     shown.print();
   if (silent && !answered) throw stopped(exit_code_of(*silent), silent->explain());
@@ -70,14 +70,14 @@ void can(const common_options& common, const can_options& wanted) {
 
 }  // namespace
 
-void add_can_command(command_line& to) {
+void add_can_i_command(command_line& to) {
   const auto wanted = std::make_shared<can_options>();
-  auto* command =
-      to.add_command("can", "Says whether WHO may call a method, and by which rule, without calling it.",
-                     "  troupe can cart-1 shop.Payment.charge\n"
-                     "  troupe can operator:ann troupe.Admin.drain\n",
-                     [&common = to.common, wanted] { can(common, *wanted); });
-  command->add_option("WHO", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")
+  auto* command = to.add_command(
+      "can-i", "Says whether PRINCIPAL may call a method, and by which rule, without calling it.",
+      "  troupe can-i cart-1 shop.Payment.charge\n"
+      "  troupe can-i operator:ann troupe.Admin.drain\n",
+      [&common = to.common, wanted] { can(common, *wanted); });
+  command->add_option("PRINCIPAL", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")
       ->required();
   command->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
 }

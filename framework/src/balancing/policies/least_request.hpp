@@ -9,10 +9,10 @@
 
 namespace troupe::balancing {
 
-class random_two_choices final : public policy {
+class least_request final : public policy {
  public:
-  std::string_view name() const override { return "random_two_choices"; }
-  preference pick(const candidates& among, const request& what, random_source& random) override;
+  std::string_view name() const override { return "least_request"; }
+  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
 };
 
 }  // namespace troupe::balancing
